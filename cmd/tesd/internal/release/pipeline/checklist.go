@@ -54,19 +54,12 @@ func (v values) repositorySteps(file string) Section {
 			s.add("In %s, rewrite the branch pattern %s, because only its * means the same there.", file, pattern)
 		}
 	}
-	for _, dir := range v.unpinned {
-		s.add("Name your version of pnpm in the field packageManager of %s.\nWithout it, the job may install a version that refuses your dependencies, or cannot stage.", path.Join(dir, "package.json"))
-		if strings.Contains("\n"+v.read(dir, "pnpm-workspace.yaml"), "\nregistries:") {
-			s.add("pnpm 10 ignores the setting registries when it uploads.\n"+
-				"If you name a later version, delete %s and run this command again, so that the job logs in to the right registry.", file)
-		}
-	}
-	for _, name := range v.yarnFiles {
-		s.add("If npmRegistries in %s has an entry for your registry, Yarn ignores the job's token, so give that entry this line:\n"+
-			`npmAuthToken: "${YARN_NPM_AUTH_TOKEN:-}"`, name)
+	for _, advice := range v.advice {
+		s.add("%s", advice)
 	}
 	if v.relocks != nil {
-		s.add("A release that moves a range outdates poetry.lock, so add this command to %s:\nprepare: %q", config.FileName, strings.Join(v.relocks, " && "))
+		s.add("A release that moves a range outdates %s, so add this command to %s:\nprepare: %q",
+			phrase.AllOf(v.outdated), config.FileName, strings.Join(v.relocks, " && "))
 	}
 	if v.Publish.Upload && v.scripted != nil {
 		s.add("%s has upload commands for %s.\nAdd the secrets and the other tools that they need to %s.", config.FileName, phrase.List(v.scripted), file)
@@ -170,8 +163,8 @@ func (v values) indexSteps(file string) Section {
 	}
 	for _, l := range v.logins {
 		s.add("%s", v.loginStep(l, publisher))
-		if oldest := map[string]string{"pnpm": "pnpm 11.3", "yarn": "Yarn 4.16"}[l.tool]; oldest != "" { // the npm of Node.js 26 can stage
-			s.add("If you stage, name %s or later in the field packageManager of package.json.", oldest)
+		if l.stagesFrom != "" && l.tool != workspace.NPM { // the npm of Node.js 26 can stage
+			s.add("If you stage, name %s %s or later in the field packageManager of package.json.", l.tool, l.stagesFrom)
 		}
 	}
 	for pair := range slices.Chunk(v.readLogins, 2) {

@@ -56,8 +56,8 @@ func New(ctx context.Context, pr *plan.Project, o Options) (p *Pipeline, err err
 	if !v.Publish.Upload {
 		v.logins = nil
 	}
-	if strings.Contains(pr.Config.Prepare, "poetry") {
-		v.relocks = nil
+	if v.err != nil {
+		return nil, v.err
 	}
 	p = new(Pipeline)
 	switch o.Kind {

@@ -19,27 +19,22 @@ const npmHostVariable = "NPM_REGISTRY_HOST"
 
 // A login is how one package manager proves to its index who uploads.
 type login struct {
-	tool      string
-	ecosystem string
-	secret    string // the variable for a token
-	host      string // empty unless the job uploads npm packages to several hosts
+	tool       string
+	stagesFrom string // see [workspace.Manager]
+	ecosystem  string
+	secret     string // the variable for a token
+	host       string // empty unless the job uploads npm packages to several hosts
 
-	namesIndex bool // see [upload.Login]
+	namesIndex, spendsIDToken, trustedOnGitHub, trustedOnGitLab bool // see [upload.Login]
 }
 
-// canBeTrusted reports whether the ID token of a job on a forge can replace the secret. Bun and Poetry cannot exchange an
-// ID token. Cargo needs an action for that, which serves only its default registry. No index trusts Gitea.
-// A job of GitLab has only one ID token, which the Python index exchanges for only one package.
+// canBeTrusted reports whether the ID token of a job on a forge can replace the secret. No index
+// trusts Gitea, and a job of GitLab has only one ID token.
 func (v values) canBeTrusted(l login) bool {
-	switch {
-	case l.tool == "bun", l.tool == "poetry":
-		return false
-	case l.tool == "cargo":
-		return v.IsGitHub() && !l.namesIndex
-	case l.tool == "uv" && v.uvPackages > 1:
-		return v.IsGitHub()
+	if v.Kind == forge.GitLab {
+		return l.trustedOnGitLab && (!l.spendsIDToken || v.idTokenUses == 1)
 	}
-	return v.Kind != forge.Gitea
+	return v.IsGitHub() && l.trustedOnGitHub
 }
 
 // Trusts reports whether the job can use trusted publishing for one of some ecosystems. Without arguments, any counts.
@@ -58,7 +53,7 @@ func (v values) gitlabIDTokens(ctx context.Context) (tokens []idToken) {
 		tokens = append(tokens, idToken{"NPM_ID_TOKEN", "npm:" + v.npmHost(ctx)}, idToken{"SIGSTORE_ID_TOKEN", "sigstore"})
 	}
 	// Even with several packages, the ID token serves each release that has only one of them.
-	if v.Publish.Upload && v.uvPackages > 0 {
+	if v.Publish.Upload && v.idTokenUses > 0 {
 		tokens = append(tokens, idToken{"PYPI_ID_TOKEN", "pypi"})
 	}
 	return tokens

@@ -28,18 +28,25 @@ var ErrLaterDependencies = errors.New("the dependencies of a later commit")
 // An installation is the dependencies that were installed for a lock file before tesd checked out another version of it.
 type installation struct {
 	lockFile string
+	records  []string         // see [workspace.Manager.InstallRecords]
 	times    map[string]int64 // see [installTimes]
 }
 
 // findLaterInstallations returns the installations in the work tree of head whose lock files differ from those of a merge.
 func findLaterInstallations(ctx context.Context, repo *git.Repo, merge, head string) (found []installation, err error) {
-	lockFiles := []string{"package-lock.json", "npm-shrinkwrap.json", "pnpm-lock.yaml", "yarn.lock", "bun.lock", "bun.lockb"}
+	var lockFiles, records []string
+	for _, m := range workspace.Managers() {
+		if m.Ecosystem == workspace.NPM {
+			lockFiles = append(lockFiles, m.LockFiles...)
+			records = append(records, m.InstallRecords...)
+		}
+	}
 	err = repo.Files(ctx, []git.Diff{{From: merge, To: head}}, git.DiffOptions{}, func(_ git.Diff, f git.FileChange) {
 		if !slices.Contains(lockFiles, path.Base(f.Path)) {
 			return
 		}
-		if times := installTimes(repo.Root, f.Path); len(times) > 0 {
-			found = append(found, installation{f.Path, times})
+		if times := installTimes(repo.Root, f.Path, records); len(times) > 0 {
+			found = append(found, installation{f.Path, records, times})
 		}
 	})
 	return found, err
@@ -47,12 +54,9 @@ func findLaterInstallations(ctx context.Context, repo *git.Repo, merge, head str
 
 // installTimes returns the modification times of the files that installing from a lock file writes, but a build does not.
 // npm, pnpm and Yarn keep a record of what they have installed. Bun has none, so the folders of the packages stand in for it.
-func installTimes(root, lockFile string) map[string]int64 {
+func installTimes(root, lockFile string, records []string) map[string]int64 {
 	dir := filepath.Join(root, path.Dir(lockFile))
-	times := modificationTimes(dir, []string{
-		"node_modules/.package-lock.json", "node_modules/.modules.yaml", "node_modules/.pnpm/lock.yaml",
-		"node_modules/.yarn-integrity", "node_modules/.yarn-state.yml", ".pnp.cjs", ".pnp.data.json", ".pnp.js",
-	})
+	times := modificationTimes(dir, records)
 	if len(times) > 0 {
 		return times
 	}
@@ -81,7 +85,7 @@ func (i installation) serves(a workspace.Artifact) bool {
 // follows the build and the packing, because either may install the dependencies anew.
 func (c commands) checkInstallations(ctx context.Context) error {
 	for _, later := range c.laterInstallations {
-		if isReplaced := !maps.Equal(later.times, installTimes(c.checkout.Root, later.lockFile)); isReplaced {
+		if isReplaced := !maps.Equal(later.times, installTimes(c.checkout.Root, later.lockFile, later.records)); isReplaced {
 			continue
 		}
 		isAffected := func(a workspace.Artifact) bool { return later.serves(a) && c.buildsOrBundles(a) }

@@ -76,7 +76,6 @@ func CheckStated(ctx context.Context, pr *plan.Project, environ, otherIndexes []
 // openOffline is like [openUploads] for the commands that need no network. It keeps the package
 // managers from downloading the version of themselves that the project pins.
 func openOffline(pr *plan.Project, environ, otherIndexes []string) *upload.Checkout {
-	environ = append(WithoutForgeToken(environ), "COREPACK_ENABLE_NETWORK=0", "npm_config_update_notifier=false",
-		"npm_config_manage_package_manager_versions=false", "pnpm_config_pm_on_fail=ignore")
+	environ = append(WithoutForgeToken(environ), upload.Offline()...)
 	return openUploads(pr, environ, permissionsOf(pr.Config, Options{Indexes: otherIndexes}))
 }

@@ -64,3 +64,9 @@ func versionKey(base string) string {
 	}
 	return ""
 }
+
+// IsFromPackageManager reports whether a package manager writes a file of an archive, and not the
+// build.
+func IsFromPackageManager(name string) bool {
+	return name == "Cargo.lock" || strings.HasPrefix(name, "node_modules/") || strings.Contains(name, ".egg-info/")
+}

@@ -5,16 +5,13 @@ import (
 	"context"
 	"fmt"
 	"path/filepath"
+	"strings"
 
-	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
 	"golang.org/x/mod/semver"
 )
 
 // bunWithOwnLogins is a version of Bun that sends each registry its own login. 1.4.0 sends none.
 const bunWithOwnLogins = "1.5"
-
-// bunLoginSuffix matches the login that Bun accepts at the end of an address.
-var bunLoginSuffix = lazyregexp.New(`[:/](?:username=[^:/]*[:/])?_(?:authToken|auth|password)=(.*)`)
 
 // tokenVariable returns the variable in which the user has given Bun a token, or "". That token is
 // for every registry but those of the scopes.
@@ -49,4 +46,32 @@ func (b bun) loginEnv(ctx context.Context, to index) ([]string, error) {
 	}
 	return nil, fmt.Errorf("with Bun %s, %s would go to %s with the login of another registry. "+
 		"Put an _authToken for that address into ~/.npmrc, or use Bun %s or later", version, b.Name, to, bunWithOwnLogins)
+}
+
+func (b bun) secretVariable(ctx context.Context, to index) (string, error) {
+	if own := b.tokenVariable(); own != "" && !to.isAt(b.scopeRegistry()) {
+		return own, nil
+	}
+	return b.nodePackage.secretVariable(ctx, to)
+}
+
+func (b bun) guardLogin(ctx context.Context, to index) error {
+	_, err := b.loginEnv(ctx, to)
+	return err
+}
+
+// lacksLogin returns an error if the output of a dry run says that the scope has no login.
+func (b bun) lacksLogin(output string) error {
+	if !strings.Contains(output, "missing authentication") {
+		return nil
+	}
+	return noCredentials("bun has no login for the registry of %s. Put that registry and its token into .npmrc or bunfig.toml", b.Name)
+}
+
+// login needs a token, because Bun cannot exchange an ID token.
+func (b bun) login(ctx context.Context, to index) Login {
+	l := b.npmrcJobLogin(ctx, to)
+	l.TrustedOnGitHub, l.TrustedOnGitLab = false, false
+	l.StagesWithNPM = true
+	return l
 }

@@ -36,8 +36,15 @@ func (b stagingBun) view(ctx context.Context, selector string, fields ...string)
 	return b.query(ctx, withShortRetries(b.npmCommand(args...)))
 }
 
-func (b stagingBun) asksForProvenance(ctx context.Context) bool {
-	return npm{b.nodePackage}.asksForProvenance(ctx)
+// guardLogin returns nil, because only npm sends requests.
+func (stagingBun) guardLogin(context.Context, index) error { return nil }
+
+func (b stagingBun) settingsTag(ctx context.Context) string {
+	return npm{b.nodePackage}.settingsTag(ctx)
+}
+
+func (b stagingBun) wantsProvenance(ctx context.Context) bool {
+	return npm{b.nodePackage}.wantsProvenance(ctx)
 }
 
 func (b stagingBun) check(ctx context.Context, to *index) error {

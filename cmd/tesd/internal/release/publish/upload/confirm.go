@@ -55,15 +55,14 @@ func (b *Batch) confirm(ctx context.Context, a *artifact) error {
 func (b *Batch) awaitListing(ctx context.Context, a *artifact) error {
 	deadline := time.Now().Add(confirmTimeout)
 	for pause := time.Second; ; pause *= 2 {
-		exists, err := b.exists(ctx, a, fresh)
+		a.kept = nil
+		exists, err := b.exists(ctx, a, kept)
 		if exists {
 			return nil
 		}
-		// Vendored sources hide a version from Cargo's first question, but not from this one.
-		if _, isCrate := a.manager.(cargo); isCrate {
-			if offer, _ := b.offerOf(ctx, a, fresh); offer.Latest == a.Version {
-				return nil
-			}
+		// Settings can hide a version from one question but not from the other, as vendored sources do.
+		if offer, _ := b.offerOf(ctx, a, kept); offer.Latest == a.Version {
+			return nil
 		}
 		if time.Now().After(deadline) {
 			cause := fmt.Errorf("%s has reported success, but after a minute %s does not list %s", a.tool(), a.destination, a.pkg)

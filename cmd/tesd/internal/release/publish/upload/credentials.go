@@ -5,23 +5,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path/filepath"
-	"regexp"
+	"maps"
 	"slices"
 	"strings"
-
-	"github.com/tesd/tesd/internal/text/textfile"
 )
 
 // urlWithUser matches an address that has credentials.
 const urlWithUser = `://[^/\s]+@`
-
-// accessDenied is how the package managers report the statuses 401 and 403. The number alone could be the size of a file.
-const accessDenied = `\bE40[13]\b|\b401:? \(?Unauthorized|\b403:? \(?Forbidden|HTTP Error 40[13]\b`
-
-// requestRefused is the same for the other statuses that an index repeats on every attempt. npm's registry answers 404 to
-// credentials that may not publish a package, and 422 to provenance that names another repository.
-const requestRefused = `(\bE|HTTP Error )4(00|04|05|13|22)\b|\b4(00|04|05|13|22):? \(?(Bad|Not|Method|Payload|Request|Content|Unprocessable) `
 
 // Check returns an error if an upload is certain to fail. It follows [Batch.Locate].
 // The error matches [ErrCredentials] only if credentials are the only problem.
@@ -47,10 +37,12 @@ func (b *Batch) Check(ctx context.Context) error {
 	return cmp.Or(err, cmp.Or(loggedOut...))
 }
 
-// explainDenial turns the failure of an upload into a [RefusalError] if the index has refused it for an unknown reason.
-func explainDenial(err error) error {
+// explainDenial turns the failure of an upload into a [RefusalError] if the index has refused it for
+// an unknown reason, with a status that it repeats on every attempt. npm's registry answers 404 to
+// credentials that may not publish a package, and 422 to provenance that names another repository.
+func (a *artifact) explainDenial(err error) error {
 	_, isExplained := errors.AsType[*RefusalError](err)
-	if isExplained || errors.Is(err, ErrExists) || !failedWith(err, accessDenied+`|`+requestRefused) {
+	if isExplained || errors.Is(err, ErrExists) || !a.reports(err, 400, 401, 403, 404, 405, 413, 422) {
 		return err
 	}
 	return &RefusalError{err, "The index has denied the upload. If the credentials are the cause, run the command with others to keep these versions."}
@@ -65,52 +57,18 @@ func noCredentials(format string, args ...any) error {
 	return credentialsError{fmt.Errorf(format, args...)}
 }
 
-// WithoutEmptySecrets removes the empty variables from which package managers read credentials. A CI system sets a secret
-// that does not exist to "", and uv would send that as a password instead of using trusted publishing.
+// WithoutEmptySecrets removes the empty variables from which package managers read credentials. A CI
+// system sets a secret that does not exist to "", and uv would send that as a password instead of
+// using trusted publishing.
 //
-// Variables such as NPM_TOKEN stay, because only the user's files refer to them, and Yarn refuses a file with an unset one.
-// So does uv's password beside a user name, which may be a token that needs no password.
+// Variables such as NPM_TOKEN stay, because only the user's files refer to them, and Yarn refuses a
+// file with an unset one.
 func WithoutEmptySecrets(environ []string) []string {
-	emptySecret := regexp.MustCompile(`^(UV_PUBLISH_(TOKEN|USERNAME|PASSWORD)|UV_INDEX_\w+_(USERNAME|PASSWORD)|CARGO_REGISTR\w+_TOKEN|POETRY_(PYPI_TOKEN|HTTP_BASIC)_\w+)=$`)
 	original := Checkout{environ: environ}
+	all := slices.Collect(maps.Values(homes()))
 	return slices.DeleteFunc(slices.Clone(environ), func(pair string) bool {
-		login, isPassword := strings.CutSuffix(pair, "_PASSWORD=")
-		hasUser := isPassword && strings.HasPrefix(login, "UV_") && original.getenv(login+"_USERNAME") != ""
-		return emptySecret.MatchString(pair) && !hasUser
+		name, value, _ := strings.Cut(pair, "=")
+		readsIt := func(h home) bool { return h.isSecret != nil && h.isSecret(name, original.getenv) }
+		return value == "" && slices.ContainsFunc(all, readsIt)
 	})
-}
-
-// credentialSources are the places in which uv or Poetry looks for credentials. Unlike the other package managers, neither
-// has a command that says whether it has any.
-type credentialSources struct {
-	variables string   // matches NAME=VALUE for the variables that have credentials or lead to them
-	settings  string   // matches the same in the files
-	files     []string // of the checkout and of the user
-}
-
-// mayHaveCredentials returns false only if none of the sources mentions credentials, and the user has no netrc file.
-func (c *Checkout) mayHaveCredentials(s credentialSources) bool {
-	if slices.ContainsFunc(c.environ, regexp.MustCompile(`^NETRC=.|`+s.variables).MatchString) {
-		return true
-	}
-	files := append([]string{filepath.Join(c.home(), ".netrc"), filepath.Join(c.home(), "_netrc")}, s.files...)
-	mention := regexp.MustCompile(`\bpassword\b|` + s.settings)
-	return slices.ContainsFunc(files, func(name string) bool {
-		text, _ := textfile.Read(name) // most are missing
-		return mention.Match(text)
-	})
-}
-
-// userFiles returns the places of files in the folders in which programs keep their settings and data, the user's own first.
-func (c *Checkout) userFiles(names ...string) (files []string) {
-	for _, name := range names {
-		files = append(files,
-			filepath.Join(cmp.Or(c.getenv("XDG_CONFIG_HOME"), c.getenv("APPDATA"), filepath.Join(c.home(), ".config")), name),
-			filepath.Join(cmp.Or(c.getenv("XDG_DATA_HOME"), filepath.Join(c.home(), ".local", "share")), name),
-			filepath.Join(c.home(), "Library", "Application Support", name))
-		for _, dir := range append(filepath.SplitList(cmp.Or(c.getenv("XDG_CONFIG_DIRS"), "/etc/xdg")), "/etc") {
-			files = append(files, filepath.Join(dir, name))
-		}
-	}
-	return files
 }

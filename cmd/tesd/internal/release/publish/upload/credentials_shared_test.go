@@ -66,7 +66,7 @@ func TestOneVariableForTwoHosts(t *testing.T) {
 			wantRefusal: refusal("T"),
 		},
 		"Yarn with unreadable logins": {
-			files: node(mirror, ".yarnrc.yml", ""), environ: []string{"YARN_REGISTRIES=hello"}, wantRefusal: "cannot tell which token Yarn would send",
+			files: node(mirror, ".yarnrc.yml", ""), environ: []string{"YARN_REGISTRIES=hello"}, wantRefusal: "cannot tell which token would be sent",
 		},
 		"Yarn with a login for one host": {
 			files:   node(mirror, ".yarnrc.yml", ""),
@@ -113,5 +113,5 @@ func TestFailedQuestionAboutLoginsIsNoSkip(t *testing.T) {
 
 	_, err := b.offer(b.checkout.Artifacts[1])
 
-	wantError(t, err, "cannot tell which token Yarn would send")
+	wantError(t, err, "cannot tell which token would be sent")
 }

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
-	"path"
 	"slices"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
@@ -81,7 +80,7 @@ func (b *Batch) relocate(ctx context.Context, a *artifact, o PackOptions) {
 func (b *Batch) locate(ctx context.Context, a *artifact) {
 	x, err := a.index(ctx)
 	if err == nil && !b.isSpent() { // otherwise no commit could repair the file
-		err = a.checkSettings(b.checkout)
+		err = a.checkSettings()
 	}
 	if err != nil {
 		a.refusal = err
@@ -91,8 +90,8 @@ func (b *Batch) locate(ctx context.Context, a *artifact) {
 	x.addsProvenance = a.destination.addsProvenance && x.isSameAs(a.destination)
 	a.destination = x
 	a.refusal = b.checkStated(a)
-	if m, isBun := a.manager.(bun); isBun && a.refusal == nil {
-		_, a.refusal = m.loginEnv(ctx, x)
+	if a.refusal == nil {
+		a.refusal = a.guardLogin(ctx, x)
 	}
 }
 
@@ -111,17 +110,8 @@ func (b *Batch) checkStated(a *artifact) error {
 	case !slices.ContainsFunc(c.OtherIndexes, x.is):
 		return errUnstated
 	}
-	if x.isUnconfirmed && !x.public && !b.isSpent() && !a.isObeyedByEveryVersion() {
+	if x.isUnconfirmed && !x.public && !b.isSpent() {
 		return errUnconfirmed
 	}
 	return nil
-}
-
-// isObeyedByEveryVersion reports whether publishConfig.registry or a scope's line in the
-// workspace's .npmrc names the destination. The versions of pnpm and Bun disagree about other
-// settings.
-func (a *artifact) isObeyedByEveryVersion() bool {
-	p := a.manager.(nodeManager).node()
-	ofScope := p.npmrcValue(p.path(path.Join(p.Root, ".npmrc")), p.scopeKey())
-	return a.destination.isAt(p.ownRegistry()) || a.destination.isAt(ofScope)
 }

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"os"
-	"path"
 	"slices"
 	"strconv"
 	"strings"
@@ -45,7 +43,7 @@ func (b *Batch) destinationError(ctx context.Context, artifacts []*artifact) err
 func (b *Batch) explainRefusal(a *artifact) string {
 	if errors.Is(a.refusal, errUnconfirmed) {
 		return fmt.Sprintf("tesd cannot ask this %s where it would send %s, because it may be a wrapper, broken, or a version that tesd does not know.\n"+
-			"Name the index in publishConfig.registry, or for a scope in the workspace's .npmrc.", a.tool(), a.Name)
+			"Name the index in %s.", a.tool(), a.Name, a.traits().certainSettings)
 	}
 	if !errors.Is(a.refusal, errOtherIndex) {
 		return a.refusal.Error()
@@ -55,7 +53,7 @@ func (b *Batch) explainRefusal(a *artifact) string {
 		stated = append(stated, withoutLogin(s.index))
 	}
 	file := a.statements[0].file
-	if raw, _ := os.ReadFile(b.checkout.path(file)); path.Base(file) == ".npmrc" && slices.Contains(raw, 0) {
+	if a.statements[0].isUTF16 {
 		return fmt.Sprintf("%s would send %s to %s, because it cannot read UTF-16. Save %s as UTF-8.", a.tool(), a.Name, a.destination, file)
 	}
 	meant := "change " + file
@@ -64,30 +62,7 @@ func (b *Batch) explainRefusal(a *artifact) string {
 	}
 	return fmt.Sprintf("%s would send %s to %s, but %s names %s for it.\n"+
 		"Point %[1]s at that index with %[6]s, and make sure that neither a hook nor the build changes it. If %[2]s does belong in %[3]s, %[7]s.",
-		a.tool(), a.Name, a.destination, file, phrase.AnyOf(distinct(stated)), a.indexSettings(), meant)
-}
-
-// indexSettings names the settings that choose the index of an artifact. The last needs no commit.
-func (a *artifact) indexSettings() string {
-	switch m := a.manager.(type) {
-	case cargo:
-		return "publish in Cargo.toml or CARGO_REGISTRY_DEFAULT"
-	case uv:
-		return "publish-url in the workspace's pyproject.toml or uv.toml, or UV_PUBLISH_URL"
-	case poetry:
-		return "repositories.NAME.url in poetry.toml or POETRY_REPOSITORIES_NAME_URL"
-	case yarn:
-		return "publishConfig.registry or YARN_NPM_PUBLISH_REGISTRY"
-	case nodeManager:
-		// A committed .npmrc is no advice, because it would state that index for the whole scope.
-		if p := m.node(); p.scope() != "" {
-			return p.ownScopeField() + " or, for the whole scope, " + p.scopeKey() + " in ~/.npmrc"
-		}
-	}
-	if a.tool() == "pnpm" {
-		return "publishConfig.registry or pnpm_config_registry (up to pnpm 10, npm_config_registry)"
-	}
-	return "publishConfig.registry or npm_config_registry"
+		a.tool(), a.Name, a.destination, file, phrase.AnyOf(distinct(stated)), a.traits().indexSettings, meant)
 }
 
 // explainUnstated advises a commit if one can still reach the release, and otherwise --index.
@@ -180,7 +155,7 @@ func groupUnstated(artifacts []*artifact) unstated {
 		route := fmt.Sprintf("%s would upload to %s", a.tool(), a.destination)
 		u.names[index] = append(u.names[index], a.Name)
 		u.routes[route] = append(u.routes[route], a.Name)
-		u.settings = append(u.settings, a.indexSettings())
+		u.settings = append(u.settings, a.traits().indexSettings)
 	}
 	return u
 }

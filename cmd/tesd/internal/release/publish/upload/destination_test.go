@@ -225,9 +225,10 @@ func TestRegistriesOfPNPM(t *testing.T) {
 			writeFile(t, root, "pnpm-workspace.yaml", c.settings)
 			writeFile(t, root, "pnpm-lock.yaml", c.lock)
 
-			got := upload.JobLogin(t.Context(), root, nil, artifactsOf(t, root)[0]).Registry
+			login, err := upload.JobLogin(t.Context(), root, nil, artifactsOf(t, root)[0])
 
-			if got != c.want {
+			must(t, err)
+			if got := login.Registry; got != c.want {
 				t.Errorf("the job logs in to %q; want %q", got, c.want)
 			}
 		})

@@ -44,7 +44,7 @@ func (t *workTree) unnamedFiles(ecosystem string, s selection, packed []string) 
 		case isNamed:
 		case isEnvFile(file):
 			unnamed = append(unnamed, file)
-		case isFromPackageManager(name) && file == path.Join(s.dir, name):
+		case workspace.IsFromPackageManager(name) && file == path.Join(s.dir, name):
 		case slices.ContainsFunc(named, func(entry string) bool { return strings.HasPrefix(entry+"/", top+"/") }):
 		case isGenerated(file, t.Generated...):
 		case !declaresOneOf(file, tracked) && !t.isCopy(file, originals):

@@ -129,7 +129,11 @@ func (c *Checkout) statedArtifacts(ctx context.Context) (artifacts []*artifact, 
 		return nil, err
 	}
 	for _, own := range c.Artifacts {
-		a := &artifact{Artifact: own, manager: c.manager(own)}
+		m, err := c.manager(own)
+		if err != nil {
+			return nil, err
+		}
+		a := &artifact{Artifact: own, manager: m}
 		a.statements = c.statementsOf(a, func(file string) bool { return topmostIn(tree.ignored, file) == "" })
 		artifacts = append(artifacts, a)
 	}

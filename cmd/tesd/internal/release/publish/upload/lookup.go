@@ -24,9 +24,8 @@ func (b *Batch) Existing(ctx context.Context, noAnswer NoAnswer) ([]*Package, er
 		return nil, err
 	}
 	for _, a := range b.artifacts() {
-		if b.mayBecomePrivate(ctx, a) {
-			b.warnf("%s is new and has a scope, so the index may make it private or refuse it. "+
-				`Set publishConfig.access in %s to "public" or "restricted"`, a.Name, a.Manifest.File.Path)
+		if warning := a.traits().warningIfNew; warning != "" && a.destination.public && b.isNew(ctx, a) {
+			b.warnf("%s", warning)
 		}
 	}
 	var existing []*Package
@@ -38,13 +37,8 @@ func (b *Batch) Existing(ctx context.Context, noAnswer NoAnswer) ([]*Package, er
 	return existing, nil
 }
 
-// mayBecomePrivate reports whether the upload creates a package in the public index, which has a
-// scope but no access.
-func (b *Batch) mayBecomePrivate(ctx context.Context, a *artifact) bool {
-	m, isNode := a.manager.(nodeManager)
-	if !isNode || !a.destination.public || !m.node().lacksAccess() {
-		return false
-	}
+// isNew reports whether the index has said that it lacks the package of an artifact.
+func (b *Batch) isNew(ctx context.Context, a *artifact) bool {
 	offer, err := b.offerOf(ctx, a, kept)
 	return err == nil && offer.IsAbsent()
 }
@@ -75,7 +69,7 @@ func (b *Batch) lookUp(ctx context.Context, isFresh bool, failed func(*artifact,
 	}
 	err := b.eachArtifact(ctx, func(ctx context.Context, i int, a *artifact) error {
 		var exists bool
-		err := b.patiently(ctx, a.pkg, func() (err error) {
+		err := b.patiently(ctx, a, func() (err error) {
 			exists, err = b.exists(ctx, a, isFresh)
 			return err
 		})

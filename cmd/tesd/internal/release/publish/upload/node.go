@@ -31,64 +31,75 @@ const (
 // A nodePackage has what npm, pnpm, Yarn and Bun have in common.
 type nodePackage struct {
 	target
+	client nodeManager // the package manager that embeds it
 
 	// registries is the publishConfig from which the upload takes its registry. After packing, it
 	// is that of the archive.
 	registries *manifest.Value
 }
 
-// A nodeManager is npm, pnpm, Yarn or Bun.
-type nodeManager interface{ node() nodePackage }
+// A nodeManager is npm, pnpm, Yarn or Bun. It has what differs between them, and gets the rest of
+// [manager] from [nodePackage].
+type nodeManager interface {
+	manager
+	node() nodePackage
+
+	// settingsDir returns the folder in which its commands see the settings of the upload.
+	settingsDir() string
+
+	// view returns some fields of the version that a dist-tag or a range selects, in JSON.
+	view(ctx context.Context, selector string, fields ...string) (string, error)
+
+	// dryRunner returns how a dry run can ask it for its registry, or nil if that is not harmless.
+	dryRunner() *dryRunner
+
+	// settingsTag returns the dist-tag that its own settings choose, or "".
+	settingsTag(ctx context.Context) string
+
+	// wantsProvenance reports whether the upload would ask it for provenance.
+	wantsProvenance(ctx context.Context) bool
+}
 
 func (p nodePackage) node() nodePackage { return p }
 
-// manager chooses the package manager that the workspace declares, or else the one whose files it
-// has. Yarn 1 shares its settings with npm and cannot publish without editing the manifest, so npm
-// stands in for it.
-func (p nodePackage) manager() manager {
-	var ofBun manager = bun{p}
-	if p.Stages {
-		ofBun = stagingBun{bun{p}}
-	}
-	name, version, _ := strings.Cut(p.PackageJSON(p.Root).Str("packageManager"), "@")
-	switch {
-	case name == "pnpm":
-		return pnpm{p}
-	case name == "bun":
-		return ofBun
-	case name == "yarn" && !strings.HasPrefix(version, "1."):
-		return yarn{p}
-	case name != "":
-		return npm{p}
-	case p.has(p.Root, "pnpm-workspace.yaml"), p.has(p.Root, "pnpm-lock.yaml"):
-		return pnpm{p}
-	case p.has(p.Root, "bun.lock"), p.has(p.Root, "bun.lockb"):
-		return ofBun
-	case p.has(p.Root, ".yarnrc.yml"), p.hasModernYarnLock():
-		return yarn{p}
-	}
-	return npm{p}
+// openNode returns the package manager that wrap makes of a package.
+func openNode(t target, wrap func(*nodePackage) nodeManager) manager {
+	p := &nodePackage{target: t, registries: t.Manifest.Get("publishConfig")}
+	p.client = wrap(p)
+	return p.client
 }
 
-// followArchive makes an npm package take its registry from the manifest that its upload reads,
-// which a hook or the build may have changed. Yarn packs again, so it reads the one that the
-// hooks have left behind. Bun gets the registry of the source as a flag, if that has one.
-func (a *artifact) followArchive(contents *archive.Archive) {
-	m, isNode := a.manager.(nodeManager)
-	file, err := manifest.Decode("package.json", contents.Manifest())
-	if !isNode || err != nil || file.Parse() != nil { // [archive.Archive.Inspect] refuses an invalid one
-		return
+func (p nodePackage) traits() traits {
+	t := traits{
+		indexSettings:   "publishConfig.registry or npm_config_registry",
+		certainSettings: "publishConfig.registry, or for a scope in the workspace's .npmrc",
+		loginPlace:      `in .npmrc, or for one run with "env npm_config_//HOST/PATH/:_authToken=TOKEN"`,
+		statusPrefix:    `\bE`,
+		needsLogin:      nodeLoggedOut + `|No authentication configured|Invalid authentication`,
+		mayBeRestricted: p.scope() != "" && p.Manifest.Str("publishConfig", "access") != "public",
 	}
-	p := m.node()
-	switch {
-	case a.tool() == "yarn":
-		p.registries = p.PackageJSON(p.Dir).Get("publishConfig")
-	case a.tool() != "bun" || p.ownRegistry() == "":
+	if p.scope() != "" { // a committed .npmrc is no advice, because it would state that index for the whole scope
+		t.indexSettings = p.ownScopeField() + " or, for the whole scope, " + p.scopeKey() + " in ~/.npmrc"
+	}
+	if p.lacksAccess() {
+		t.warningIfNew = fmt.Sprintf("%s is new and has a scope, so the index may make it private or refuse it. "+
+			`Set publishConfig.access in %s to "public" or "restricted"`, p.Name, p.Manifest.File.Path)
+	}
+	return t
+}
+
+// followArchive makes the package take its registry from the manifest that its upload reads, which a
+// hook or the build may have changed.
+func (p *nodePackage) followArchive(contents *archive.Archive) {
+	file, err := manifest.Decode("package.json", contents.Manifest())
+	if err == nil && file.Parse() == nil { // [archive.Archive.Inspect] refuses an invalid one
 		p.registries = file.Root.Get("publishConfig")
 	}
-	if a.manager = p.manager(); a.stager != nil {
-		a.stager = a.manager.(stager)
-	}
+}
+
+func (p nodePackage) inspect(ctx context.Context, i *inspection) {
+	i.publicRule(i.LacksRepository && p.hasProvenance(ctx, i.artifact.destination),
+		`provenance without the field "repository". Set that field to the address of this repository`)
 }
 
 // spec returns NAME@VERSION as the registry lists it, without padding and build metadata.
@@ -120,14 +131,6 @@ func (p nodePackage) settingsDir() string {
 
 // ownRegistry returns the registry that the manifest names for uploads, or "". Look-ups do not read it by themselves.
 func (p nodePackage) ownRegistry() string { return p.registries.Str("registry") }
-
-// flag returns a flag with its value, or nothing if the value is empty.
-func flag(name, value string) []string {
-	if value == "" {
-		return nil
-	}
-	return []string{"--" + name + "=" + value}
-}
 
 // withShortRetries returns a command that asks the registry itself, and soon reports that it is down. By
 // default, npm and pnpm retry for more than a minute. The settings that let them answer from their
@@ -205,9 +208,9 @@ func (p nodePackage) lacksAccess() bool {
 }
 
 // publishFlags returns the flags that all four package managers take for an upload.
-func (p nodePackage) publishFlags(o Options) []string {
+func (p nodePackage) publishFlags(ctx context.Context, o Options) []string {
 	flags := append(flag("tag", o.distTag), flag("access", p.access())...)
-	if o.omitsProvenance {
+	if p.declinesProvenance() && p.client.wantsProvenance(ctx) {
 		flags = append(flags, "--no-provenance")
 	}
 	return flags
@@ -216,7 +219,7 @@ func (p nodePackage) publishFlags(o Options) []string {
 // publishOrAsk uploads with npm or pnpm, which fail at once if they cannot ask for a second factor. So only an upload that
 // needs one takes its turn at the terminal, and the others run in parallel.
 func (p nodePackage) publishOrAsk(ctx context.Context, o Options, c command) error {
-	c.args = append(c.args, p.publishFlags(o)...)
+	c.args = append(c.args, p.publishFlags(ctx, o)...)
 	err := p.runUpload(ctx, o, c)
 	if o.Terminal != nil && failedWith(err, nodeSecondFactor) {
 		err = p.runOnTerminal(ctx, o, c)
@@ -227,7 +230,7 @@ func (p nodePackage) publishOrAsk(ctx context.Context, o Options, c command) err
 // publishAsking uploads with Yarn or Bun, which always get the terminal if there is one. Bun asks for a second factor even
 // if nobody can see the question, and each attempt of Yarn runs the hooks.
 func (p nodePackage) publishAsking(ctx context.Context, o Options, c command) error {
-	c.args = append(c.args, p.publishFlags(o)...)
+	c.args = append(c.args, p.publishFlags(ctx, o)...)
 	if o.Terminal != nil {
 		return p.runOnTerminal(ctx, o, c)
 	}
@@ -258,4 +261,23 @@ func (p nodePackage) explainFailure(err error) error {
 			"in npm_config_otp. A CI job needs trusted publishing, or publish.stage in tesd.yaml."}
 	}
 	return asDuplicate(err, nodeDuplicate)
+}
+
+// isMember reports whether npm sees the package as a member of a workspace. It knows nothing of Lerna's packages.
+func (p nodePackage) isMember() bool {
+	return p.Dir != p.Root && p.settings(p.Root, "package.json").Get("workspaces") != nil
+}
+
+// ownScopeRegistry returns the registry that the manifest names for its scope, or "".
+func (p nodePackage) ownScopeRegistry() string {
+	return p.registries.Str(p.scopeKey())
+}
+
+// registryFlags returns the flags with which npm uploads the package to an index, whichever one its settings name.
+func (p nodePackage) registryFlags(x index) []string {
+	flags := flag("registry", x.address)
+	if p.scope() != "" {
+		flags = append(flags, flag(p.scopeKey(), x.address)...)
+	}
+	return flags
 }

@@ -19,23 +19,6 @@ import (
 // artifact nor one through which the package manager could list the others.
 var errOtherPrereleases = errors.New("the index has only pre-releases, which the package manager cannot list")
 
-// A viewer is a [nodeManager], seen as a client of its registry.
-type viewer interface {
-	nodeManager
-
-	// view returns some fields of the version that a dist-tag or a range selects, in JSON.
-	view(ctx context.Context, selector string, fields ...string) (string, error)
-
-	index(ctx context.Context) (index, error)
-	settingsDir() string
-}
-
-// A nodeCatalog is the [catalog] of an npm package.
-type nodeCatalog struct {
-	nodePackage
-	client viewer
-}
-
 // A nodeView is what the package managers print about a version:
 //
 //	{"versions": ["1.1.0", "1.2.0"], "dist-tags": {"latest": "1.2.0"}}
@@ -63,13 +46,13 @@ func offerFields() []string { return []string{"versions", "dist-tags", "reposito
 
 // offer lists the versions of the package. The package managers describe a package only through
 // one of its versions, so one without the dist-tag "latest" takes a second question.
-func (c nodeCatalog) offer(ctx context.Context) (workspace.Offer, error) {
-	found, err := c.readView(c.client.view(ctx, LatestTag, offerFields()...))
+func (p nodePackage) offer(ctx context.Context) (workspace.Offer, error) {
+	found, err := p.readView(p.client.view(ctx, LatestTag, offerFields()...))
 	latest := found.latest()
 	if errors.Is(err, errOtherPrereleases) {
 		// A range accepts only the pre-releases of the final versions that it mentions.
-		final, _, _ := strings.Cut(c.listedVersion(), "-")
-		found, err = c.readView(c.client.view(ctx, ">=0.0.0-0 || >="+final+"-0", offerFields()...))
+		final, _, _ := strings.Cut(p.listedVersion(), "-")
+		found, err = p.readView(p.client.view(ctx, ">=0.0.0-0 || >="+final+"-0", offerFields()...))
 	}
 	if errors.Is(err, errOtherPrereleases) {
 		return workspace.Offer{IsPartial: true}, nil
@@ -89,8 +72,8 @@ func (v nodeView) offer(latest string) workspace.Offer {
 	return workspace.Offer{Versions: v.Versions, Latest: latest, Repository: repository}
 }
 
-// readView decodes the result of [viewer.view]. It is empty if the registry lacks the package.
-func (c nodeCatalog) readView(output string, err error) (nodeView, error) {
+// readView decodes the result of [nodeManager.view]. It is empty if the registry lacks the package.
+func (p nodePackage) readView(output string, err error) (nodeView, error) {
 	switch {
 	case failedWith(err, nodeOtherVersions), err == nil && output == "": // npm can print nothing
 		return nodeView{}, errOtherPrereleases
@@ -108,30 +91,30 @@ func (c nodeCatalog) readView(output string, err error) (nodeView, error) {
 			return views[0], nil
 		}
 	}
-	return nodeView{}, fmt.Errorf("%s has printed %.200q, which is not a list of versions", c.manager().tool(), c.printable(output))
+	return nodeView{}, fmt.Errorf("%s has printed %.200q, which is not a list of versions", p.tool(), p.printable(output))
 }
 
 // stored returns the archive of the version. The package manager names its digest, which is enough
 // for most reruns. Only npm can download it.
-func (c nodeCatalog) stored(ctx context.Context) ([]storedArchive, error) {
-	found, err := c.readView(c.client.view(ctx, c.listedVersion(), "versions", "dist"))
+func (p nodePackage) stored(ctx context.Context) ([]storedArchive, error) {
+	found, err := p.readView(p.client.view(ctx, p.listedVersion(), "versions", "dist"))
 	download := func(ctx context.Context, dir string) (string, error) {
-		return c.download(ctx, dir, "pack", c.spec(), "--ignore-scripts", "--prefer-online")
+		return p.download(ctx, dir, "pack", p.spec(), "--ignore-scripts", "--prefer-online")
 	}
 	return []storedArchive{{digest: cmp.Or(found.Dist.Integrity, found.Dist.Shasum), download: download}}, err
 }
 
 // download runs a command of npm that writes an archive from the index of the upload into the empty
 // folder dir. The command line lacks a login in the address, which every user could see there.
-func (c nodeCatalog) download(ctx context.Context, dir string, args ...string) (string, error) {
-	x, err := c.client.index(ctx)
+func (p nodePackage) download(ctx context.Context, dir string, args ...string) (string, error) {
+	x, err := p.client.index(ctx)
 	if err != nil {
 		return "", err
 	}
-	args = slices.Concat([]string{"npm"}, args, c.registryFlags(index{address: withoutLogin(x.address)}))
-	args = append(args, "--force", "--prefix="+c.path(c.client.settingsDir()))
+	args = slices.Concat([]string{"npm"}, args, p.registryFlags(index{address: withoutLogin(x.address)}))
+	args = append(args, "--force", "--prefix="+p.path(p.client.settingsDir()))
 	env := []string{"npm_config_min_release_age=0", "npm_config_pack_destination=" + dir}
-	if _, err := c.query(ctx, withShortRetries(command{dir: dir, args: args, env: env})); err != nil {
+	if _, err := p.query(ctx, withShortRetries(command{dir: dir, args: args, env: env})); err != nil {
 		return "", err
 	}
 	files, err := os.ReadDir(dir)
@@ -141,8 +124,9 @@ func (c nodeCatalog) download(ctx context.Context, dir string, args ...string) (
 	return filepath.Join(dir, files[0].Name()), nil
 }
 
-// isIn reports whether an offer has the version, which Yarn uploads with its padding.
-func (c nodeCatalog) isIn(offer workspace.Offer, err error) (bool, error) {
-	isOurs := func(v string) bool { return version.WithoutPadding(version.WithoutBuild(v)) == c.listedVersion() }
-	return slices.ContainsFunc(offer.Versions, isOurs), err
+// exists allows for the padding with which Yarn uploads a version.
+func (p nodePackage) exists(_ context.Context, offer func() (workspace.Offer, error)) (bool, error) {
+	isOurs := func(v string) bool { return version.WithoutPadding(version.WithoutBuild(v)) == p.listedVersion() }
+	offered, err := offer()
+	return slices.ContainsFunc(offered.Versions, isOurs), err
 }

@@ -31,42 +31,15 @@ type dryRunner struct {
 
 	// publishCommand returns the command that uploads an archive.
 	publishCommand func(ctx context.Context, file string) (command, error)
-}
 
-// dryRunnerOf returns nil for a package manager that is never asked.
-func dryRunnerOf(m manager) *dryRunner {
-	switch m := m.(type) {
-	case pnpm:
-		return &dryRunner{
-			program: knownProgram{
-				packages: []string{"pnpm", "@pnpm/exe", "corepack"},
-				marks:    []string{"'dist', 'pnpm.mjs'", "ERR_PNPM_GIT_NOT_CORRECT_BRANCH"}, // versions 11 and 12
-			},
-			oldest: "v11", tooNew: "v13", publishCommand: m.publishCommand,
-		}
-	case bun:
-		return &dryRunner{
-			program: knownProgram{packages: []string{"bun"}, marks: []string{"bunx npm login"}},
-			oldest:  "v1.2.17", tooNew: "v2", publishCommand: m.publishCommand,
-		}
-	}
-	return nil
-}
+	env        []string // keeps the dry run harmless and its output readable
+	versionEnv []string // for the question about its version
+	versionDir string   // where it has the version that uploads
+	place      string   // equal for the packages that have the same settings
 
-// dryRunEnv returns the variables that keep a dry run harmless and its output readable.
-func dryRunEnv() []string {
-	return []string{
-		"npm_config_dry_run=true", "NPM_CONFIG_DRY_RUN=true", // in case the flag gets lost
-		"ACTIONS_ID_TOKEN_REQUEST_URL=", "NPM_ID_TOKEN=", // pnpm would exchange the job's ID token
-		"pnpm_config_json=false", // pnpm 11 would name no registry
-		"BUN_CONFIG_TOKEN=none",  // without a login, Bun would name no registry
-		beBun,
-	}
+	// lacksLogin, if set, returns the error for output which says that it has no login.
+	lacksLogin func(output string) error
 }
-
-// beBun makes an executable from "bun build --compile" act as Bun itself. Such a wrapper contains
-// Bun, and so looks like it.
-const beBun = "BUN_BE_BUN=1"
 
 // dryRunAnswer matches the line in which pnpm or Bun names its registry:
 //
@@ -78,13 +51,11 @@ var dryRunAnswer = lazyregexp.New(`(?m)(?:📦 \S+ →|^Registry:) (https?://[^\
 // predict reads from the settings.
 func (p nodePackage) askIndex(ctx context.Context, predict func() index) (index, error) {
 	address, err := p.dryRun(ctx)
+	if errors.Is(err, ErrCredentials) { // without a login, nothing is uploaded anywhere
+		return predict(), nil
+	}
 	if address == "" {
-		x := predict()
-		x.isUnconfirmed = !errors.Is(err, ErrCredentials) // without a login, nothing is uploaded anywhere
-		if errors.Is(err, ErrCredentials) {
-			err = nil
-		}
-		return x, err
+		return p.guessed(predict()), err
 	}
 	x := p.indexAt(ctx, address)
 	x.isGeneral = p.scope() == "" || x.isAt(p.readSetting(p.Root, "registry"))
@@ -98,14 +69,18 @@ func (p nodePackage) askIndex(ctx context.Context, predict func() index) (index,
 
 // askWithoutSettings returns the registry that pnpm or Bun names in an empty folder, or "".
 func (p nodePackage) askWithoutSettings(ctx context.Context) string {
-	dir, err := temporaryFolder(map[string]string{"package.json": fmt.Sprintf(`{"packageManager": %q}`, p.manager().tool())})
+	dir, err := temporaryFolder(map[string]string{"package.json": fmt.Sprintf(`{"packageManager": %q}`, p.tool())})
 	if err != nil {
 		return ""
 	}
 	defer os.RemoveAll(dir)
 	empty := Open(dir, []string{"PATH=" + p.getenv("PATH"), "HOME=" + dir, "COREPACK_ENABLE_NETWORK=0"})
-	a := workspace.Artifact{Name: "a", Version: "1.0.0", Dir: ".", Root: "."}
-	address, _ := nodePackage{target: target{empty, a}}.dryRun(ctx)
+	a := workspace.Artifact{Ecosystem: p.Ecosystem, Name: "a", Version: "1.0.0", Dir: ".", Root: "."}
+	m, err := empty.manager(a)
+	if err != nil {
+		return ""
+	}
+	address, _ := m.(nodeManager).node().dryRun(ctx)
 	return address
 }
 
@@ -113,7 +88,7 @@ func (p nodePackage) askWithoutSettings(ctx context.Context) string {
 // tool may not be asked, or gives no complete answer. The error matches [ErrCredentials] if Bun has
 // no login for the registry of a scope. Any other says why tesd would not start the upload itself.
 func (p nodePackage) dryRun(ctx context.Context) (address string, err error) {
-	d := dryRunnerOf(p.manager())
+	d := p.client.dryRunner()
 	if d == nil || p.isForJob {
 		return "", nil
 	}
@@ -127,21 +102,17 @@ func (p nodePackage) dryRun(ctx context.Context) (address string, err error) {
 	if err != nil {
 		return "", err
 	}
-	program := d.safeProgram(ctx, p.Checkout, c)
+	program := d.safeProgram(ctx, p.Checkout, p.tool())
 	if program == "" {
 		return "", nil
 	}
 	c.args = slices.Concat([]string{program}, c.args[1:], []string{"--dry-run"})
-	c.env = append(c.env, dryRunEnv()...)
+	c.env = slices.Concat(c.env, d.env, []string{"npm_config_dry_run=true", "NPM_CONFIG_DRY_RUN=true"}) // in case the flag gets lost
 	c.withStderr = true
 
 	// The name and the contents do not matter, so members with the same settings share the answer.
 	registries := map[string]string{"registry": p.ownRegistry(), p.scopeKey(): p.ownScopeRegistry()}
-	place := c.dir
-	if b, isBun := p.manager().(bun); isBun {
-		place = b.settingsKey()
-	}
-	output, _ := p.once(fmt.Sprint("dry run of ", program, " in ", place, registries), func() (string, error) {
+	output, _ := p.once(fmt.Sprint("dry run of ", program, " in ", d.place, registries), func() (string, error) {
 		if err := p.writeEmptyArchive(file, registries); err != nil {
 			return "", err
 		}
@@ -150,8 +121,8 @@ func (p nodePackage) dryRun(ctx context.Context) (address string, err error) {
 	if match := dryRunAnswer.FindStringSubmatch(output); match != nil && !strings.Contains(match[1], "***") {
 		return match[1], nil
 	}
-	if strings.Contains(output, "missing authentication") {
-		return "", noCredentials("bun has no login for the registry of %s. Put that registry and its token into .npmrc or bunfig.toml", p.Name)
+	if d.lacksLogin != nil {
+		return "", d.lacksLogin(output)
 	}
 	return "", nil
 }
@@ -172,19 +143,13 @@ func (p nodePackage) writeEmptyArchive(file string, registries map[string]string
 	return errors.Join(headerErr, err, w.Close(), compressed.Close(), os.WriteFile(file, b.Bytes(), 0o600))
 }
 
-// safeProgram returns the program that can safely make a dry run of an upload, or "". It asks for
-// the version in the folder of the upload, because Corepack and pnpm choose one by the folder.
-func (d *dryRunner) safeProgram(ctx context.Context, c *Checkout, upload command) string {
-	tool := upload.args[0]
+// safeProgram returns the program that can safely make a dry run of an upload, or "".
+func (d *dryRunner) safeProgram(ctx context.Context, c *Checkout, tool string) string {
 	program, _ := c.once("program of "+tool, func() (string, error) { return d.program.find(tool), nil })
 	if program == "" {
 		return ""
 	}
-	dir := upload.dir
-	if tool == "bun" { // it never switches, so all packages share the answer
-		dir = "."
-	}
-	version, err := c.sharedQuery(ctx, command{dir: dir, args: []string{program, "--version"}, env: []string{beBun}})
+	version, err := c.sharedQuery(ctx, command{dir: d.versionDir, args: []string{program, "--version"}, env: d.versionEnv})
 	release, _, _ := strings.Cut("v"+version, "-") // 13.0.0-rc.0 is too new, although it sorts below 13
 	if err != nil || semver.Compare("v"+version, d.oldest) < 0 || semver.Compare(release, d.tooNew) >= 0 {
 		return ""

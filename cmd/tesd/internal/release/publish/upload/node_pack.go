@@ -1,6 +1,7 @@
 package upload
 
 import (
+	"context"
 	"os"
 	"path"
 	"path/filepath"
@@ -24,12 +25,17 @@ func (p nodePackage) groupOfWorkspace(isMember bool, hooks ...string) string {
 	return "node " + p.Root
 }
 
-// takeArchives moves the archive of each member from dir into its own folder. The archives of @a/b
-// and a-b can have the same name. The second one is then missing, so the whole group fails.
-func takeArchives(members []*artifact, dir string, nameOf func(workspace.Artifact) string) error {
+// packTogether runs a call that packs into dir, and moves each archive into its member's folder.
+//
+// After any failure, the members are packed apart: an error must name its package, an old pnpm lacks
+// the call, and the archives of @a/b and a-b can have the same name.
+func (p nodePackage) packTogether(ctx context.Context, o packing, args []string, members []*artifact, dir string, nameOf func(workspace.Artifact) string) error {
+	if p.run(ctx, o.run, command{dir: p.Root, args: args}) != nil {
+		return errPackApart
+	}
 	for _, a := range members {
-		if err := os.Rename(filepath.Join(dir, nameOf(a.Artifact)), filepath.Join(a.folder, archiveName(a.Artifact))); err != nil {
-			return err
+		if os.Rename(filepath.Join(dir, nameOf(a.Artifact)), filepath.Join(a.folder, archiveName(a.Artifact))) != nil {
+			return errPackApart
 		}
 	}
 	return nil

@@ -85,3 +85,11 @@ func (l npmListing) defaultRegistry() (address string) {
 	}
 	return address
 }
+
+// tagOfNPM returns the dist-tag that the settings of npm choose for a command, or "".
+func (p nodePackage) tagOfNPM(ctx context.Context, like command) string {
+	if tag, _ := p.askNPM(ctx, like, "tag"); tag != LatestTag { // after an error, it is from the files
+		return tag
+	}
+	return p.readSetting(like.dir, "tag") // npm's default is no choice
+}

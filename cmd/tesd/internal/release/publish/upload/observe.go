@@ -23,15 +23,20 @@ func (c *Checkout) Observe(ctx context.Context, packages []*Package, logf func(f
 		return nil, err
 	}
 	for _, p := range packages {
-		p.Artifacts = slices.DeleteFunc(p.Artifacts, func(own workspace.Artifact) bool {
-			a := &artifact{Artifact: own, manager: c.manager(own), pkg: p}
+		var stated []workspace.Artifact
+		for _, own := range p.Artifacts {
+			m, err := c.manager(own)
+			if err != nil {
+				return nil, err
+			}
+			a := &artifact{Artifact: own, manager: m, pkg: p}
 			a.statements = c.statementsOf(a, func(file string) bool { return tree.tracked[file] })
-			isStated := b.locateToAsk(ctx, a)
-			if isStated {
+			if b.locateToAsk(ctx, a) {
+				stated = append(stated, own)
 				p.artifacts = append(p.artifacts, a)
 			}
-			return !isStated
-		})
+		}
+		p.Artifacts = stated
 	}
 	if sharedTokens(ctx, b.artifacts()) != nil {
 		for _, a := range b.artifacts() {

@@ -5,36 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/version"
 	"golang.org/x/sync/errgroup"
 )
-
-// A catalog is the index of one artifact, as its package manager sees it. Each error can be
-// [ErrNoIndex].
-type catalog interface {
-	// offer returns what the index has of the package.
-	offer(ctx context.Context) (workspace.Offer, error)
-
-	// stored returns at least the archives of the version, which the index is known to have.
-	stored(ctx context.Context) ([]storedArchive, error)
-}
-
-// A versionFinder is a [manager] whose offers can lack a version that is taken. Those of npm cannot.
-type versionFinder interface {
-	// exists reports whether the index has the version, even if that is yanked.
-	exists(ctx context.Context) (bool, error)
-}
-
-func (a *artifact) catalog() catalog {
-	if v, isNode := a.manager.(viewer); isNode {
-		return nodeCatalog{v.node(), v}
-	}
-	return a.manager.(catalog)
-}
 
 // A keptOffer is an answer that the checks before the upload share.
 type keptOffer struct {
@@ -89,7 +65,7 @@ func (b *Batch) offer(ctx context.Context, wanted workspace.Artifact) (workspace
 	}
 	offer, err := b.offerOf(ctx, a, kept)
 	switch {
-	case slices.Contains(b.others, a) && failedWith(err, mayNotRead):
+	case slices.Contains(b.others, a) && a.needsLogin(err):
 		err = fmt.Errorf("%w; this job may not read the index of %s", ErrNoIndex, a.Name)
 	case err == nil && offer.IsAbsent() && a.mayBeHidden(b.checkout):
 		err = fmt.Errorf("%w; without a login, the index may hide %s", ErrNoIndex, a.Name)
@@ -97,14 +73,10 @@ func (b *Batch) offer(ctx context.Context, wanted workspace.Artifact) (workspace
 	return offer, err
 }
 
-// mayNotRead is how the package managers report that an index wants a login, or another one.
-const mayNotRead = nodeMayNotList + `|` + uvRefused + `|` + cargoLoggedOut + `|` + cargoRefused
-
 // mayBeHidden reports whether an index may deny a package only because the job has no login for
-// reading. With trusted publishing, only an npm package with a scope can be restricted.
+// reading, as with trusted publishing.
 func (a *artifact) mayBeHidden(c *Checkout) bool {
-	mayBeRestricted := strings.HasPrefix(a.Name, "@") && a.Manifest.Str("publishConfig", "access") != "public"
-	return c.isLoggedOut.Load() || c.reliesOnTrust.Load() && mayBeRestricted
+	return c.isLoggedOut.Load() || c.reliesOnTrust.Load() && a.traits().mayBeRestricted
 }
 
 // withName returns the artifact that has the name and the ecosystem of another one, or nil.
@@ -125,8 +97,8 @@ func (b *Batch) offerOf(ctx context.Context, a *artifact, isFresh bool) (workspa
 	}
 	if isFresh || !a.hasOffer() {
 		a.kept = &keptOffer{from: a.destination}
-		a.kept.err = b.patiently(ctx, a.pkg, func() (err error) {
-			a.kept.Offer, err = a.catalog().offer(ctx)
+		a.kept.err = b.patiently(ctx, a, func() (err error) {
+			a.kept.Offer, err = a.offer(ctx)
 			return err
 		})
 	}
@@ -152,10 +124,7 @@ func (b *Batch) exists(ctx context.Context, a *artifact, isFresh bool) (bool, er
 	if s, err := a.findStage(ctx); s != nil || err != nil {
 		return s != nil, err
 	}
-	if c, isNode := a.catalog().(nodeCatalog); isNode {
-		return c.isIn(b.offerOf(ctx, a, isFresh))
-	}
-	return a.manager.(versionFinder).exists(ctx)
+	return a.exists(ctx, func() (workspace.Offer, error) { return b.offerOf(ctx, a, isFresh) })
 }
 
 // highestFinal returns the highest of some versions that is no pre-release, or "".

@@ -63,20 +63,18 @@ func (e *PackError) Error() string { return e.Err.Error() }
 
 func (e *PackError) Unwrap() error { return e.Err }
 
-// A packer is a [manager] that can pack one artifact by itself.
-type packer interface {
-	// pack writes the archives into an empty folder, after the hooks that precede an upload.
-	pack(ctx context.Context, dir string, o packing) error
-}
-
 // A groupPacker is a [manager] that can pack several artifacts in one call.
 type groupPacker interface {
-	// group returns a text that is equal for the artifacts of one call, or "" if this one needs a call of a [packer].
+	// group returns a text that is equal for the artifacts of one call, or "" if this one is packed by itself.
 	group() string
 
 	// packGroup writes the archive of each member into the folder of that member. It can use the empty folder dir.
+	// The error can be [errPackApart] or an [*uninspectedError].
 	packGroup(ctx context.Context, members []*artifact, dir string, o packing) error
 }
+
+// errPackApart means that the members of a group must be packed one by one after all.
+var errPackApart = errors.New("the group cannot be packed in one call")
 
 // An uninspectedError means that a package manager can upload some artifacts, but cannot pack them beforehand.
 type uninspectedError struct {
@@ -94,6 +92,7 @@ func (b *Batch) Pack(ctx context.Context, o PackOptions) ([]Archive, error) {
 	for i, a := range b.artifacts() {
 		a.folder = filepath.Join(o.Dir, fmt.Sprint(i))
 		a.files = nil
+		a.packsLate = false
 		a.isUploaded = false
 		if err := os.Mkdir(a.folder, 0o777); err != nil {
 			return nil, err
@@ -126,7 +125,7 @@ func packUngrouped(ctx context.Context, p *Package, o PackOptions) error {
 }
 
 func (a *artifact) packAlone(ctx context.Context, o packing) error {
-	if err := a.manager.(packer).pack(ctx, a.folder, o); err != nil {
+	if err := a.pack(ctx, a, o); err != nil {
 		return packFailure(a.pkg, err)
 	}
 	return a.findArchives()
@@ -159,20 +158,19 @@ func (b *Batch) packGroup(ctx context.Context, members []*artifact, o PackOption
 		return err
 	}
 	defer os.RemoveAll(dir)
-	_, packsAlone := members[0].manager.(packer)
-	var only *Package
-	if len(members) == 1 {
-		only = members[0].pkg
+	if first := members[0]; len(members) == 1 {
+		err = first.pack(ctx, first, o.forPackage(first.pkg))
+	} else {
+		err = first.manager.(groupPacker).packGroup(ctx, members, dir, o.forPackage(nil))
 	}
-	if packsAlone && only != nil {
-		return b.packApart(ctx, members, o)
-	}
-	err = members[0].manager.(groupPacker).packGroup(ctx, members, dir, o.forPackage(only))
-	if packsAlone && err != nil { // an error must name its package, and an old pnpm lacks the call
+	if errors.Is(err, errPackApart) {
 		return b.packApart(ctx, members, o)
 	}
 	if skipped, ok := errors.AsType[*uninspectedError](err); ok {
 		b.warnf("%v, so these are uploaded without an inspection: %s", err, listPackages(skipped.artifacts))
+		for _, a := range skipped.artifacts {
+			a.packsLate = true
+		}
 		rest := slices.DeleteFunc(slices.Clone(members), func(a *artifact) bool { return slices.Contains(skipped.artifacts, a) })
 		if len(rest) == 0 {
 			return nil

@@ -6,18 +6,30 @@ import (
 	"errors"
 	"fmt"
 	"os/exec"
-	"path"
 	"regexp"
 	"slices"
 	"strings"
 
-	"github.com/tesd/tesd/internal/text/textfile"
 	"golang.org/x/mod/semver"
 )
 
-type pnpm struct{ nodePackage }
+type pnpm struct{ *nodePackage }
 
-func (pnpm) tool() string { return "pnpm" }
+func pnpmHome() home {
+	return home{
+		open:        func(t target) manager { return openNode(t, func(p *nodePackage) nodeManager { return pnpm{p} }) },
+		plainOutput: []string{"npm_config_reporter=", "pnpm_config_loglevel=info", "pnpm_config_reporter=default"},
+		offline:     []string{"COREPACK_ENABLE_NETWORK=0", "npm_config_manage_package_manager_versions=false", "pnpm_config_pm_on_fail=ignore"},
+	}
+}
+
+func (p pnpm) traits() traits {
+	t := p.nodePackage.traits()
+	if p.scope() == "" {
+		t.indexSettings = "publishConfig.registry or pnpm_config_registry (up to pnpm 10, npm_config_registry)"
+	}
+	return t
+}
 
 // usesNPM reports whether pnpm leaves the registry to npm, as it does up to version 10.
 func (p pnpm) usesNPM(ctx context.Context) (bool, error) {
@@ -34,29 +46,12 @@ func (p pnpm) declaredVersion() string {
 	return cmp.Or(root.Str("packageManager"), root.Str("devEngines", "packageManager", "version"))
 }
 
-// JobPNPM returns the major version of pnpm that a generated job installs, or "" for the latest.
-// The latest refuses some dependencies that earlier ones accept, so the job takes one that writes
-// the format of the lock file: "lockfileVersion: '6.0'" gives "8". If the workspace has pinned a
-// version, pnpm switches to that one by itself.
-func (c *Checkout) JobPNPM(root string) (major string, isPinned bool) {
-	packageJSON := c.PackageJSON(root)
-	if packageJSON.Get("packageManager") != nil || packageJSON.Get("devEngines", "packageManager") != nil {
-		return "", true
-	}
-	lock, _ := textfile.Read(c.path(path.Join(root, "pnpm-lock.yaml"))) // it may be missing
-	format := regexp.MustCompile(`(?m)^lockfileVersion: '?(\d+)`).FindStringSubmatch(string(lock))
-	if format == nil {
-		return "", false
-	}
-	return map[string]string{"5": "7", "6": "8", "9": "10"}[format[1]], false
-}
-
 // isKnownToUseNPM reports whether the pnpm that uploads is certainly version 10 or older.
 // A range such as ">=10" or "^10 || ^12" leaves that open.
 func (p pnpm) isKnownToUseNPM(ctx context.Context) bool {
 	version, _ := p.sharedQuery(ctx, command{dir: p.Root, args: []string{"pnpm", "--version"}})
 	if p.isForJob {
-		version, _ = p.JobPNPM(p.Root)
+		version, _ = p.jobVersion()
 	}
 	upTo10 := regexp.MustCompile(`^(pnpm@|[~^])?(\d|10)(\.[^ |]*)?$`)
 	return upTo10.MatchString(cmp.Or(version, p.declaredVersion()))
@@ -71,8 +66,8 @@ func (p pnpm) check(ctx context.Context, to *index) error {
 	return p.checkLoginOrTrust(ctx, whoami, p.Root, to)
 }
 
-func (p pnpm) asksForProvenance(ctx context.Context) bool {
-	return p.setting(ctx, p.settingsDir(), "provenance") == "true"
+func (p pnpm) wantsProvenance(ctx context.Context) bool {
+	return p.asksForProvenance(func() bool { return p.setting(ctx, p.settingsDir(), "provenance") == "true" })
 }
 
 func (p pnpm) view(ctx context.Context, selector string, fields ...string) (string, error) {
@@ -106,7 +101,7 @@ func (p pnpm) viewCommand(ctx context.Context, spec string, fields []string) (co
 
 // checkStaging must precede every call of "pnpm stage", for which an older pnpm would run the user's script of that name.
 func (p pnpm) checkStaging(ctx context.Context) error {
-	return p.requireForStaging(ctx, "pnpm", p.settingsDir(), "11.3") // a member can pin its own
+	return p.requireForStaging(ctx, "pnpm", p.settingsDir()) // a member can pin its own
 }
 
 // listStages chooses the registry as [pnpm.viewCommand] does.
@@ -154,11 +149,11 @@ func (p pnpm) hooks() hookRunner {
 	}
 }
 
-func (p pnpm) pack(ctx context.Context, dir string, o packing) error {
+func (p pnpm) pack(ctx context.Context, a *artifact, o packing) error {
 	if err := p.hooks().beforePacking(ctx, o, "prepublishOnly", "prepublish"); err != nil {
 		return err
 	}
-	return p.run(ctx, o.run, command{dir: p.Dir, args: []string{"pnpm", "pack", "--pack-destination=" + dir}})
+	return p.run(ctx, o.run, command{dir: p.Dir, args: []string{"pnpm", "pack", "--pack-destination=" + a.folder}})
 }
 
 func (p pnpm) group() string {
@@ -173,10 +168,7 @@ func (p pnpm) packGroup(ctx context.Context, members []*artifact, dir string, o 
 	for _, a := range members {
 		args = append(args, "--filter=./"+strings.TrimPrefix(a.Dir, p.Root+"/"))
 	}
-	if err := p.run(ctx, o.run, command{dir: p.Root, args: args}); err != nil {
-		return err
-	}
-	return takeArchives(members, dir, archiveName)
+	return p.packTogether(ctx, o, args, members, dir, archiveName)
 }
 
 func (p pnpm) upload(ctx context.Context, files []string, o Options) error {

@@ -14,12 +14,27 @@ import (
 
 	"deps.dev/util/pypi"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/version"
 )
 
 type poetry struct{ pythonPackage }
 
-func (poetry) tool() string { return "poetry" }
+func poetryHome() home {
+	return home{
+		open: func(t target) manager { return poetry{pythonPackage{t}} },
+		isSecret: func(variable string, _ func(string) string) bool {
+			return matches(`^POETRY_(PYPI_TOKEN|HTTP_BASIC)_\w+$`, variable)
+		},
+	}
+}
+
+func (p poetry) traits() traits {
+	t := p.pythonPackage.traits()
+	t.indexSettings = "repositories.NAME.url in poetry.toml or POETRY_REPOSITORIES_NAME_URL"
+	t.loginPlace = "under a name of its own"
+	return t
+}
 
 // poetryDefaultRepository is Poetry's name for the repository that it uses without any setting.
 const poetryDefaultRepository = "pypi"
@@ -66,7 +81,7 @@ func (p poetry) mayUseKeyring(ctx context.Context) bool {
 	return !strings.Contains(settings, "keyring.enabled = false")
 }
 
-func (p poetry) exists(ctx context.Context) (bool, error) {
+func (p poetry) exists(ctx context.Context, _ func() (workspace.Offer, error)) (bool, error) {
 	offer, err := p.list(ctx, true)
 	return slices.ContainsFunc(offer.Versions, p.isVersion), err
 }
@@ -177,8 +192,8 @@ func (p poetry) search(ctx context.Context) (workspace.Offer, error) {
 	return workspace.Offer{}, err
 }
 
-func (p poetry) pack(ctx context.Context, dir string, o packing) error {
-	return p.build(ctx, o, "poetry", "build", "--output", dir)
+func (p poetry) pack(ctx context.Context, a *artifact, o packing) error {
+	return p.build(ctx, o, "poetry", "build", "--output", a.folder)
 }
 
 // upload links the files into a folder of their own, because Poetry uploads a whole folder.
@@ -199,4 +214,54 @@ func (p poetry) upload(ctx context.Context, files []string, o Options) error {
 	}
 	args := append([]string{"poetry", "publish", "--no-interaction", "--dist-dir", dir}, flag("repository", x.name)...)
 	return asDuplicate(p.runUpload(ctx, o, command{dir: p.Dir, args: args}), pythonDuplicate)
+}
+
+// stored reads the page of the project itself. "poetry lock" could name the digests too, but it
+// runs the build code of a source archive, which may be a stranger's.
+func (p poetry) stored(ctx context.Context) ([]storedArchive, error) {
+	name, address, err := p.source(ctx)
+	if err == nil && address == "" {
+		address, err = p.defaultSource(ctx)
+	}
+	if err != nil {
+		return nil, err
+	}
+	archives, err := pythonReader{address, p.loginIn("POETRY_HTTP_BASIC_", name)}.list(ctx, p.Name)
+	if err != nil && name != "" {
+		err = fmt.Errorf("%w; if it needs a login, set %s", err, phrase.AllOf(loginVariables("POETRY_HTTP_BASIC_", name)))
+	}
+	return archives, err
+}
+
+// defaultSource returns the address of Poetry's default index. Poetry names it only in its log:
+//
+//	[urllib3:urllib3.connectionpool] Starting new HTTPS connection (1): index.example:443
+func (p poetry) defaultSource(ctx context.Context) (string, error) {
+	dir, err := p.emptyProject(ctx, "")
+	if err != nil {
+		return "", err
+	}
+	defer os.RemoveAll(dir)
+	args := []string{"poetry", "search", "-vvv", "--directory", dir, "--no-cache", "--no-ansi", p.Name + "==" + p.Version}
+	log, err := p.query(ctx, command{dir: p.Dir, args: args, withStderr: true})
+	if match := regexp.MustCompile(`Starting new HTTPS connection \(1\): (\S+)`).FindStringSubmatch(log); match != nil {
+		return "https://" + match[1] + "/simple/", nil
+	}
+	return "", cmp.Or(err, errors.New("poetry has not named its default index"))
+}
+
+func (p poetry) secretVariable(_ context.Context, to index) (string, error) {
+	name := cmp.Or(to.name, poetryDefaultRepository)
+	return p.firstSet(poetryTokenVariable(name), "POETRY_HTTP_BASIC_"+inVariable(name)+"_PASSWORD"), nil
+}
+
+// login leaves out the sources of a public package, which its look-up does not ask.
+func (p poetry) login(_ context.Context, x index) Login {
+	l := Login{TokenVariable: poetryTokenVariable(x.name)}
+	for _, source := range p.Manifest.All("tool", "poetry", "source") {
+		if !x.public && source.Str("url") != "" {
+			l.ReadVariables = append(l.ReadVariables, loginVariables("POETRY_HTTP_BASIC_", source.Str("name"))...)
+		}
+	}
+	return l
 }

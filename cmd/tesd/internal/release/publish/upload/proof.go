@@ -66,15 +66,14 @@ func (b *Batch) proveEarlierUpload(ctx context.Context, a *artifact, o PackOptio
 	if !b.isSpent() || a.pkg.SkipsUpload {
 		return nil
 	}
-	_, isCrate := a.manager.(cargo)
-	if a.files == nil && !isCrate { // packing has failed
+	if a.files == nil && !a.packsLate { // packing has failed
 		return nil
 	}
-	return b.patiently(ctx, a.pkg, func() error {
+	return b.patiently(ctx, a, func() error {
 		if exists, _ := b.exists(ctx, a, fresh); !exists {
 			return nil
 		}
-		if a.files == nil { // its dependencies are uploaded, so every Cargo can pack it now
+		if a.files == nil { // its dependencies are uploaded, so it can be packed now
 			if err := b.packGroup(ctx, []*artifact{a}, o); err != nil {
 				return err
 			}

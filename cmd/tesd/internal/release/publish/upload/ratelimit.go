@@ -8,17 +8,14 @@ import (
 	"time"
 )
 
-// rateLimited is how the package managers report the status 429. The number alone could be the size of a file.
-const rateLimited = `(?i)\bE429\b|\b429:?\s+\(?Too\s+Many\s+Requests|(status|code:?|error|got)\s+429\b`
-
 // defaultPause is the time until the next attempt if the index names none.
 const defaultPause = time.Minute
 
 // patiently sends a request about a package to its index, and repeats it while the index limits the rate.
-func (b *Batch) patiently(ctx context.Context, p *Package, request func() error) error {
+func (b *Batch) patiently(ctx context.Context, a *artifact, request func() error) error {
 	for {
 		err := request()
-		if !failedWith(err, rateLimited) {
+		if !a.reports(err, http.StatusTooManyRequests) {
 			return err
 		}
 		pause := pauseAfter(err)
@@ -26,7 +23,7 @@ func (b *Batch) patiently(ctx context.Context, p *Package, request func() error)
 			return fmt.Errorf("%w\nThe index limits the rate of requests, and waiting another %v would exceed --wait %v. "+
 				"Run the command again later, or with a longer --wait", err, pause, b.Wait)
 		}
-		b.logf("the index limits the rate of requests; trying %s again in %v", p, pause)
+		b.logf("the index limits the rate of requests; trying %s again in %v", a.pkg, pause)
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
@@ -37,12 +34,12 @@ func (b *Batch) patiently(ctx context.Context, p *Package, request func() error)
 
 // sendPatiently is like send, but waits while the index limits the rate.
 func (b *Batch) sendPatiently(ctx context.Context, a *artifact, o Options) (sent bool, err error) {
-	err = b.patiently(ctx, a.pkg, func() error {
+	err = b.patiently(ctx, a, func() error {
 		sent, err = b.send(ctx, a, o)
 		o.Rerun = o.Rerun || len(a.files) > 1 // the index may have accepted the first file
 		return err
 	})
-	return sent, explainDenial(err)
+	return sent, a.explainDenial(err)
 }
 
 // waitDeadline returns when the batch stops waiting. The time runs from the first refusal of any package.

@@ -95,7 +95,10 @@ func TestSelectionReachesSubmodule(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		m := Open(root, nil).manager(w.Packages[0].Artifacts("1.0.0")[0])
+		m, err := Open(root, nil).manager(w.Packages[0].Artifacts("1.0.0")[0])
+		if err != nil {
+			t.Fatal(err)
+		}
 		if got := m.selection([]string{"src/a/__init__.py"}).reaches(c.submodule); got != c.want {
 			t.Errorf("%v reaches %s: got %v, want %v", c.files, c.submodule, got, c.want)
 		}

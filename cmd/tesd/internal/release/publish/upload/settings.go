@@ -13,8 +13,6 @@ import (
 	"syscall"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
-	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
-	"github.com/tesd/tesd/internal/text/textfile"
 )
 
 // path returns the path of a name in the checkout. An absolute name stays as it is.
@@ -31,7 +29,7 @@ func (c *Checkout) has(dir, base string) bool {
 }
 
 // settings returns the content of a file. It returns nil for a missing or broken one.
-// [artifact.checkSettings] reports the latter.
+// [manager.checkSettings] reports the latter.
 func (c *Checkout) settings(dir, base string) *manifest.Value {
 	return readSettings(c.path(path.Join(dir, base)), base)
 }
@@ -45,23 +43,22 @@ func readSettings(name, like string) *manifest.Value {
 	return settings
 }
 
-// checkSettings returns an error if tesd cannot read a file of the checkout that may state or choose
-// the index of an artifact, or its login.
-func (a *artifact) checkSettings(c *Checkout) error {
-	base := map[string]string{"pnpm": "pnpm-workspace.yaml", "yarn": ".yarnrc.yml", "uv": "uv.toml", "poetry": "poetry.toml"}[a.tool()]
-	for _, dir := range foldersUp(a.Dir) {
-		var err error
-		if base != "" {
-			_, err = parseSettings(c.path(path.Join(dir, base)), base)
-		}
-		if npmrc := c.path(path.Join(dir, ".npmrc")); err == nil && a.Ecosystem == workspace.NPM && !isAbsent(npmrc) {
-			_, err = textfile.Read(npmrc)
-		}
-		if err != nil {
-			return fmt.Errorf("cannot tell to which index %s goes: %w.\nRepair that file", a.Name, err)
+func (t target) checkSettings() error {
+	base := t.facts.SettingsFile
+	if base == "" {
+		return nil
+	}
+	for _, dir := range foldersUp(t.Dir) {
+		if _, err := parseSettings(t.path(path.Join(dir, base)), base); err != nil {
+			return t.unreadable(err)
 		}
 	}
 	return nil
+}
+
+// unreadable explains the failure to read a file that may choose the index.
+func (t target) unreadable(err error) error {
+	return fmt.Errorf("cannot tell to which index %s goes: %w.\nRepair that file", t.Name, err)
 }
 
 // isAbsent reports whether there is no such file. As for the package managers, there is none in a folder that the user
@@ -103,3 +100,11 @@ func (c *Checkout) home() string { return cmp.Or(c.getenv("HOME"), c.getenv("USE
 
 // inVariable spells the name of an index as Cargo and Poetry do in the names of their variables.
 func inVariable(name string) string { return strings.ToUpper(strings.ReplaceAll(name, "-", "_")) }
+
+// resolvePath returns the path that a name has when it is read in a folder. It keeps "..", which may follow a link.
+func resolvePath(dir, name string) string {
+	if filepath.IsAbs(name) {
+		return name
+	}
+	return strings.TrimSuffix(dir, string(filepath.Separator)) + string(filepath.Separator) + name
+}

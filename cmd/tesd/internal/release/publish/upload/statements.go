@@ -26,7 +26,8 @@ type statement struct {
 	field string // in that file
 	rank  int    // how specific it is; a pattern has its length
 
-	isName bool // index is a name in the package manager's settings, even if it is "public"
+	isName  bool // index is a name in the package manager's settings, even if it is "public"
+	isUTF16 bool // the file is in that encoding, which the package manager cannot read
 }
 
 // The ranks of the statements that are no patterns.
@@ -73,53 +74,6 @@ func foldersUp(dir string) []string {
 		return []string{dir}
 	}
 	return append([]string{dir}, foldersUp(path.Dir(dir))...)
-}
-
-// ownStatements returns the statements in the files of the artifact's package manager. A general
-// "registry" is none, because it may be a mirror. Nor is an entry of [[tool.uv.index]], which may
-// be for trials.
-func (a *artifact) ownStatements(isCommitted func(file string) bool) (all []statement) {
-	file := a.Manifest.File.Path
-	switch m := a.manager.(type) {
-	case nodeManager:
-		p := m.node()
-		own := statement{index: p.ownRegistry(), file: file, field: "publishConfig.registry", rank: rankOfManifest}
-		if address := p.ownScopeRegistry(); address != "" {
-			own.index, own.field = address, p.ownScopeField()
-		}
-		return []statement{own, p.scopeStatement(isCommitted)}
-	case cargo:
-		for _, name := range m.packageField("publish").All() {
-			all = append(all, statement{index: name.Text, file: file, field: "publish", rank: rankOfManifest, isName: true})
-		}
-	case uv:
-		return append(m.statementsIn(m.Dir, rankOfManifest, isCommitted), m.statementsIn(m.Root, rankOfWorkspace, isCommitted)...)
-	}
-	return all
-}
-
-// ownScopeField names the field of [nodePackage.ownScopeRegistry].
-func (p nodePackage) ownScopeField() string { return `publishConfig["` + p.scopeKey() + `"]` }
-
-// scopeStatement returns the registry of the package's scope in the nearest committed .npmrc that
-// has one. It counts as the pattern "@scope/*".
-func (p nodePackage) scopeStatement(isCommitted func(file string) bool) statement {
-	for _, dir := range foldersUp(p.Dir) {
-		file := path.Join(dir, ".npmrc")
-		if address := npmrcText(p.path(file), p.scopeKey()); address != "" && isCommitted(file) {
-			return statement{index: address, file: file, field: p.scopeKey(), rank: len(p.scope() + "/*")}
-		}
-	}
-	return statement{}
-}
-
-// statementsIn returns the top-level publish-url of the files in a folder.
-func (u uv) statementsIn(dir string, rank int, isCommitted func(file string) bool) []statement {
-	all := []statement{
-		{index: u.settings(dir, "pyproject.toml").Str("tool", "uv", "publish-url"), file: path.Join(dir, "pyproject.toml"), field: "publish-url", rank: rank},
-		{index: u.settings(dir, "uv.toml").Str("publish-url"), file: path.Join(dir, "uv.toml"), field: "publish-url", rank: rank},
-	}
-	return slices.DeleteFunc(all, func(s statement) bool { return !isCommitted(s.file) })
 }
 
 // listedStatements returns the entries of publish.indexes that cover an artifact.

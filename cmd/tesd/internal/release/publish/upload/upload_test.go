@@ -306,8 +306,8 @@ func TestWorkspaceChoosesItsPackageManager(t *testing.T) {
 		for name, text := range c.files {
 			writeFile(t, root, name, text)
 		}
-		if got := upload.Open(root, nil).Tool(artifactsOf(t, root)[0]); got != c.want {
-			t.Errorf("%v: got %s, want %s", c.files, got, c.want)
+		if got, err := workspace.ManagerOf(root, artifactsOf(t, root)[0]); got.Name != c.want {
+			t.Errorf("%v: got %q, %v; want %s", c.files, got.Name, err, c.want)
 		}
 	}
 }
@@ -325,7 +325,9 @@ func TestTokenVariable(t *testing.T) {
 		for name, text := range files {
 			writeFile(t, root, name, text)
 		}
-		if got := upload.JobLogin(t.Context(), root, nil, artifactsOf(t, root)[0]).TokenVariable; got != want {
+		login, err := upload.JobLogin(t.Context(), root, nil, artifactsOf(t, root)[0])
+		must(t, err)
+		if got := login.TokenVariable; got != want {
 			t.Errorf("%v: got %s, want %s", files, got, want)
 		}
 	}
@@ -352,4 +354,13 @@ func TestDistTag(t *testing.T) {
 			t.Errorf("DistTag(%q, %v) = %q, want %q", c.version, c.backport, got, c.want)
 		}
 	}
+}
+
+// TestUnknownEcosystemIsAnError checks that no package manager stands in for one that tesd lacks.
+func TestUnknownEcosystemIsAnError(t *testing.T) {
+	gem := workspace.Artifact{Ecosystem: "ruby", Name: "oak", Dir: ".", Root: "."}
+
+	_, err := upload.Open(t.TempDir(), nil).NewBatch(t.Context(), packagesOf([]workspace.Artifact{gem}), upload.State{}, 1, t.Logf, t.Logf)
+
+	wantError(t, err, `tesd knows no package manager for oak, whose ecosystem is "ruby"`)
 }

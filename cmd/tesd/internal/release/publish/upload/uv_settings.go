@@ -3,6 +3,7 @@ package upload
 import (
 	"cmp"
 	"fmt"
+	"path"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -147,4 +148,18 @@ func inTOML(v *manifest.Value) string {
 		return v.Text
 	}
 	return strconv.Quote(v.Text)
+}
+
+// ownStatements leaves out the entries of [[tool.uv.index]], which may be for trials.
+func (u uv) ownStatements(isCommitted func(file string) bool) []statement {
+	return append(u.statementsIn(u.Dir, rankOfManifest, isCommitted), u.statementsIn(u.Root, rankOfWorkspace, isCommitted)...)
+}
+
+// statementsIn returns the top-level publish-url of the files in a folder.
+func (u uv) statementsIn(dir string, rank int, isCommitted func(file string) bool) []statement {
+	all := []statement{
+		{index: u.settings(dir, "pyproject.toml").Str("tool", "uv", "publish-url"), file: path.Join(dir, "pyproject.toml"), field: "publish-url", rank: rank},
+		{index: u.settings(dir, "uv.toml").Str("publish-url"), file: path.Join(dir, "uv.toml"), field: "publish-url", rank: rank},
+	}
+	return slices.DeleteFunc(all, func(s statement) bool { return !isCommitted(s.file) })
 }

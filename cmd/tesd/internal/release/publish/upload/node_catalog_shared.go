@@ -14,16 +14,16 @@ import (
 // namesPerCall limits a shared call, because it sends its requests one after the other.
 const namesPerCall = 10
 
-// A groupViewer is a [viewer] that can also look up other packages, if they have the same
+// A groupViewer is a [nodeManager] that can also look up other packages, if they have the same
 // [viewSettings].
 type groupViewer interface {
-	viewer
+	nodeManager
 
 	// viewAll is like view for each of the names. It leaves out those for which it has no answer.
 	viewAll(ctx context.Context, names []string, selector string, fields ...string) map[string]viewResult
 }
 
-// A viewResult is what [viewer.view] would return for one package.
+// A viewResult is what [nodeManager.view] would return for one package.
 type viewResult struct {
 	output string
 	err    error
@@ -62,7 +62,7 @@ func keepOffers(ctx context.Context, members []*artifact) {
 	results := members[0].manager.(groupViewer).viewAll(ctx, namesOf(members), LatestTag, offerFields()...)
 	for _, a := range members {
 		result, isAnswered := results[a.Name]
-		found, err := a.catalog().(nodeCatalog).readView(result.output, result.err)
+		found, err := a.manager.(groupViewer).node().readView(result.output, result.err)
 		if isAnswered && err == nil {
 			a.kept = &keptOffer{Offer: found.offer(found.latest()), from: a.destination}
 		}

@@ -24,7 +24,7 @@ func (b *Batch) CheckProvenance(ctx context.Context) error {
 	}
 	var unsigned []*artifact
 	for _, a := range b.artifacts() {
-		if !a.pkg.SkipsUpload && a.wantsProvenance(ctx) {
+		if m, isNode := a.manager.(nodeManager); isNode && !a.pkg.SkipsUpload && m.wantsProvenance(ctx) {
 			unsigned = append(unsigned, a)
 		}
 	}
@@ -34,19 +34,12 @@ func (b *Batch) CheckProvenance(ctx context.Context) error {
 	return noCredentials("the settings of %s ask for provenance, which cannot be signed here.\n%s", phrase.AllOf(namesOf(unsigned)), provenanceAdvice)
 }
 
-// A signer is a [manager] that can add provenance, which Bun cannot.
-type signer interface{ asksForProvenance(context.Context) bool }
-
-// wantsProvenance reports whether the manifest asks for provenance, or else the settings.
-func (a *artifact) wantsProvenance(ctx context.Context) bool {
-	s, canSign := a.manager.(signer)
-	if y, isYarn := a.manager.(yarn); isYarn && a.Manifest.Get("publishConfig", "provenance") != nil {
-		canSign = y.setting(ctx, "npmPublishProvenance", new(bool)) == nil // an older Yarn ignores the field
+// asksForProvenance reports whether the manifest asks for provenance, or else the settings.
+func (p nodePackage) asksForProvenance(inSettings func() bool) bool {
+	if choice := p.Manifest.Str("publishConfig", "provenance"); choice != "" {
+		return choice == "true"
 	}
-	if choice := a.Manifest.Str("publishConfig", "provenance"); choice != "" {
-		return canSign && choice == "true"
-	}
-	return canSign && s.asksForProvenance(ctx)
+	return inSettings()
 }
 
 // declinesProvenance reports whether the environment turns provenance off. Unlike npm, tesd lets
@@ -55,8 +48,8 @@ func (c *Checkout) declinesProvenance() bool {
 	return cmp.Or(c.getenv("npm_config_provenance"), c.getenv("NPM_CONFIG_PROVENANCE")) == "false"
 }
 
-// hasProvenance reports whether the upload is signed with provenance.
-func (b *Batch) hasProvenance(ctx context.Context, a *artifact) bool {
-	isAdded := a.destination.addsProvenance && a.Manifest.Str("publishConfig", "provenance") == ""
-	return !b.checkout.declinesProvenance() && (isAdded || a.wantsProvenance(ctx))
+// hasProvenance reports whether the upload to an index is signed with provenance.
+func (p nodePackage) hasProvenance(ctx context.Context, to index) bool {
+	isAdded := to.addsProvenance && p.Manifest.Str("publishConfig", "provenance") == ""
+	return !p.declinesProvenance() && (isAdded || p.client.wantsProvenance(ctx))
 }

@@ -1,7 +1,6 @@
 package upload
 
 import (
-	"regexp"
 	"slices"
 	"strings"
 
@@ -62,8 +61,6 @@ func (c *Checkout) OwnCommand(dir, text string) *OwnCommand {
 	}
 	return own
 }
-
-func matches(pattern, text string) bool { return regexp.MustCompile(pattern).MatchString(text) }
 
 // PassesDistTag reports whether the command keeps a version that needs a dist-tag from becoming
 // "latest". asksForLatest says that a manifest has "latest" in publishConfig.tag, which npm prefers

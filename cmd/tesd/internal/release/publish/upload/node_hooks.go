@@ -8,7 +8,7 @@ import (
 // A hookRunner runs the scripts that "publish" would run, but that a package manager omits when it packs in one call and
 // uploads the archive in another.
 type hookRunner struct {
-	nodePackage
+	*nodePackage
 
 	// runScript is the command that takes the name of a script. An earlier hook may have removed that script.
 	runScript []string

@@ -100,11 +100,12 @@ func (t Tagging) ForCommand(version, chosen string) string {
 
 // distTag returns the dist-tag that the package manager of an artifact gets, or "".
 func (b *Batch) distTag(ctx context.Context, a *artifact, t Tagging) string {
-	if a.Ecosystem != workspace.NPM {
+	m, hasTags := a.manager.(nodeManager)
+	if !hasTags {
 		return ""
 	}
 	ask := func() (workspace.Offer, error) { return b.offerOf(ctx, a, t.BackportByMark) } // fresh for a mark
-	chosen := a.chosenTag(ctx)
+	chosen := m.node().chosenTag(ctx)
 	// A late upload is not refused for an unknown latest version, because its own is fixed.
 	if b.Phase == Released && !t.BelowWithdrawn && cmp.Or(chosen, LatestTag) == LatestTag {
 		offer, _ := ask() // the index has just said that it lacks the version
@@ -117,31 +118,17 @@ func (b *Batch) distTag(ctx context.Context, a *artifact, t Tagging) string {
 // HasOwnTag reports whether the user has chosen another dist-tag than "latest" for an artifact of
 // the batch.
 func (b *Batch) HasOwnTag(ctx context.Context, wanted workspace.Artifact) bool {
-	a := withName(b.artifacts(), wanted)
-	return a.Ecosystem == workspace.NPM && cmp.Or(a.chosenTag(ctx), LatestTag) != LatestTag
+	m, hasTags := withName(b.artifacts(), wanted).manager.(nodeManager)
+	return hasTags && cmp.Or(m.node().chosenTag(ctx), LatestTag) != LatestTag
 }
 
-// chosenTag returns the dist-tag that the user has chosen for an npm package, or "". The manifest
-// beats the environment, as for npm. Only npm reads the settings of npm, and pnpm up to version 10.
-func (a *artifact) chosenTag(ctx context.Context) string {
-	p := a.manager.(nodeManager).node()
+// chosenTag returns the dist-tag that the user has chosen, or "". The manifest beats the
+// environment, as for npm.
+func (p nodePackage) chosenTag(ctx context.Context) string {
 	if tag := cmp.Or(p.Manifest.Str("publishConfig", "tag"), ChosenDistTag(p.getenv)); tag != "" {
 		return tag
 	}
-	like := command{dir: p.settingsDir()}
-	switch m := a.manager.(type) {
-	case yarn, bun:
-		return ""
-	case pnpm:
-		if !m.isKnownToUseNPM(ctx) {
-			return cmp.Or(m.getenv("pnpm_config_tag"), m.getenv("PNPM_CONFIG_TAG"), m.workspaceSetting(ctx, "tag"))
-		}
-		like, _ = m.likeNPM(ctx) // [pnpm.index] has reported an error
-	}
-	if tag, _ := p.askNPM(ctx, like, "tag"); tag != LatestTag { // after an error, it is from the files
-		return tag
-	}
-	return p.readSetting(like.dir, "tag") // npm's default is no choice
+	return p.client.settingsTag(ctx)
 }
 
 // ChosenDistTag returns the dist-tag that the environment gives to npm, or "".
