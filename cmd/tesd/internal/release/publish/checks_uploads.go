@@ -18,14 +18,22 @@ import (
 
 // An uploadCheck is a row of [uploadChecks]. It is skipped in a phase that it does not name.
 type uploadCheck struct {
-	run   func(*uploadChecker, context.Context, upload.NoAnswer) error
-	needs prerequisite
+	// A row has either run or asks.
+	run  func(*uploadChecker, context.Context) error
+	asks question
 
-	required   []upload.Phase // a refusal stops the run, and so does a question that fails
-	ifAnswered []upload.Phase // only a refusal stops it
+	needs    prerequisite
+	required []upload.Phase // a refusal stops the run, and so does a question that fails
+}
 
-	skipped     string // says that the check is skipped for the package %s
-	warnsOfSkip bool   // the run may then fail after its push
+// A question is a check that can go on without the answer of an index. Only such a check has a
+// reaction to that, so a row cannot name one that it ignores.
+type question struct {
+	run func(*uploadChecker, context.Context, upload.NoAnswer) error
+
+	ifAnswered  []upload.Phase // more phases, in which only a refusal stops the run
+	skipped     string         // says that the check is skipped for the package %s
+	warnsOfSkip bool           // the run may then fail after its push
 }
 
 // A prerequisite is what an [uploadCheck] looks at.
@@ -72,14 +80,18 @@ func uploadChecks() []uploadCheck {
 		},
 		{
 			// In the other phases, an earlier run may have uploaded the version, and must prove that.
-			run: (*uploadChecker).checkExisting, needs: theIndexes,
-			required: phases{planned}, ifAnswered: phases{proposed},
-			skipped: "cannot tell whether %s is already published", warnsOfSkip: true,
+			asks: question{
+				run: (*uploadChecker).checkExisting, ifAnswered: phases{proposed},
+				skipped: "cannot tell whether %s is already published", warnsOfSkip: true,
+			},
+			needs: theIndexes, required: phases{planned},
 		},
 		{
-			run: (*uploadChecker).checkLatest, needs: theIndexes,
-			required: phases{planned}, ifAnswered: phases{proposed},
-			skipped: "skipping the check of the latest version of %s",
+			asks: question{
+				run: (*uploadChecker).checkLatest, ifAnswered: phases{proposed},
+				skipped: "skipping the check of the latest version of %s",
+			},
+			needs: theIndexes, required: phases{planned},
 		},
 		{
 			run: (*uploadChecker).checkDoubtfulTags, needs: thePlan,
@@ -87,14 +99,18 @@ func uploadChecks() []uploadCheck {
 		},
 		{
 			// It may be that only the command can reach the index.
-			run: (*uploadChecker).checkOwnCommands, needs: thePlan,
-			ifAnswered: phases{proposed, planned},
-			skipped:    "skipping a check of %s against its index",
+			asks: question{
+				run: (*uploadChecker).checkOwnCommands, ifAnswered: phases{proposed, planned},
+				skipped: "skipping a check of %s against its index",
+			},
+			needs: thePlan,
 		},
 		{
-			run: (*uploadChecker).checkNeeds, needs: theArchives,
-			required: phases{planned, reserved, released, snapshot}, ifAnswered: phases{proposed, built},
-			skipped: "skipping the check that the index has %s, which this release needs",
+			asks: question{
+				run: (*uploadChecker).checkNeeds, ifAnswered: phases{proposed, built},
+				skipped: "skipping the check that the index has %s, which this release needs",
+			},
+			needs: theArchives, required: phases{planned, reserved, released, snapshot},
 		},
 	}
 }
@@ -162,11 +178,17 @@ func (c *uploadChecker) checkArchives(ctx context.Context, archives []upload.Arc
 // check makes those of the checks of its phase that are due, and returns the first error.
 func (c *uploadChecker) check(ctx context.Context, isDue func(uploadCheck) bool) error {
 	for _, row := range uploadChecks() {
-		isMade := slices.Contains(row.required, c.state.Phase) || slices.Contains(row.ifAnswered, c.state.Phase)
+		isMade := slices.Contains(row.required, c.state.Phase) || slices.Contains(row.asks.ifAnswered, c.state.Phase)
 		if !isMade || !isDue(row) || row.needs != thePlan && c.batch == nil {
 			continue
 		}
-		if err := row.run(c, ctx, c.reactionOf(ctx, row)); err != nil {
+		var err error
+		if row.run != nil {
+			err = row.run(c, ctx)
+		} else {
+			err = row.asks.run(c, ctx, c.reactionOf(ctx, row.asks))
+		}
+		if err != nil {
 			return err
 		}
 	}
@@ -174,17 +196,17 @@ func (c *uploadChecker) check(ctx context.Context, isDue func(uploadCheck) bool)
 }
 
 // reactionOf returns what a check does with a question that has no answer.
-func (c *uploadChecker) reactionOf(ctx context.Context, row uploadCheck) upload.NoAnswer {
-	mayFail := slices.Contains(row.ifAnswered, c.state.Phase) || c.isLoggedOut
+func (c *uploadChecker) reactionOf(ctx context.Context, q question) upload.NoAnswer {
+	mayFail := slices.Contains(q.ifAnswered, c.state.Phase) || c.isLoggedOut
 	say := c.checkout.Logf
-	if row.warnsOfSkip && !mayFail {
+	if q.warnsOfSkip && !mayFail {
 		say = c.checkout.Warnf
 	}
 	return func(name string, err error) error {
 		if ctx.Err() != nil || !mayFail && !errors.Is(err, upload.ErrNoIndex) {
 			return err
 		}
-		say(row.skipped+": %v", name, err)
+		say(q.skipped+": %v", name, err)
 		return nil
 	}
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // checkDistTags returns an error if an upload command that is still to come could move "latest".
-func (c *uploadChecker) checkDistTags(context.Context, upload.NoAnswer) error {
+func (c *uploadChecker) checkDistTags(context.Context) error {
 	d := c.decision
 	if d == nil || d.state != history.StateContinued {
 		return c.uploader.checkDistTags(c.plan.Releases)
@@ -30,13 +30,13 @@ func (c *uploadChecker) checkDistTags(context.Context, upload.NoAnswer) error {
 }
 
 // checkDestinations returns an error unless each package goes to an index that is stated.
-func (c *uploadChecker) checkDestinations(ctx context.Context, _ upload.NoAnswer) error {
+func (c *uploadChecker) checkDestinations(ctx context.Context) error {
 	return c.batch.Locate(ctx)
 }
 
 // checkTokens returns an error if this release and a later one would give one token to two hosts. A
 // job whose arguments name its packages may have a token only for those.
-func (c *uploadChecker) checkTokens(ctx context.Context, _ upload.NoAnswer) error {
+func (c *uploadChecker) checkTokens(ctx context.Context) error {
 	if c.plan.FollowsArguments() {
 		return nil
 	}
@@ -45,7 +45,7 @@ func (c *uploadChecker) checkTokens(ctx context.Context, _ upload.NoAnswer) erro
 
 // checkCredentials returns an error if an upload is certain to fail. A pull request must be able to
 // make a dry run, so that goes on without credentials, and without the answers that may need them.
-func (c *uploadChecker) checkCredentials(ctx context.Context, _ upload.NoAnswer) error {
+func (c *uploadChecker) checkCredentials(ctx context.Context) error {
 	err := c.batch.Check(ctx)
 	if !c.isDryRun || !errors.Is(err, upload.ErrCredentials) {
 		return err
@@ -57,7 +57,7 @@ func (c *uploadChecker) checkCredentials(ctx context.Context, _ upload.NoAnswer)
 
 // checkProvenance returns an error if npm would refuse to sign. As with credentials, a dry run goes
 // on.
-func (c *uploadChecker) checkProvenance(ctx context.Context, _ upload.NoAnswer) error {
+func (c *uploadChecker) checkProvenance(ctx context.Context) error {
 	err := c.batch.CheckProvenance(ctx)
 	if err != nil && c.isDryRun {
 		c.checkout.Warnf("a real run would stop here: %v", err)
@@ -133,7 +133,7 @@ func (c *uploadChecker) checkOwnCommands(ctx context.Context, noAnswer upload.No
 // checkDoubtfulTags returns an error if a release counts from a tag that may be no release, unless
 // its index ends that doubt. So it refuses without an answer too. A proposal must do the same,
 // because it writes the version into the manifest, and its merge then sees no doubt.
-func (c *uploadChecker) checkDoubtfulTags(ctx context.Context, _ upload.NoAnswer) error {
+func (c *uploadChecker) checkDoubtfulTags(ctx context.Context) error {
 	b, err := c.observe(ctx, c.plan.DoubtsTag)
 	if err != nil {
 		return err
