@@ -1,7 +1,6 @@
 package adopt
 
 import (
-	"cmp"
 	"path"
 	"slices"
 	"strings"
@@ -46,29 +45,25 @@ func scriptCommand(w *workspace.Workspace, dir, name string) string {
 	if script(w, dir, name) == "" {
 		return ""
 	}
-	command := cmp.Or(nodeTool(w, dir), nodeTool(w, "."), "npm") + " run " + name
+	command := managerIn(w, dir).Name + " run " + name
 	if dir == "." {
 		return command
 	}
 	return "(cd " + phrase.ShellQuote(dir) + " && " + command + ")"
 }
 
-// nodeTool returns the package manager that the files in a folder ask for, or "". A field such as
-// `"packageManager": "pnpm@10.0.0"` takes precedence over lock files.
-func nodeTool(w *workspace.Workspace, dir string) string {
-	declared, _, _ := strings.Cut(readJSON(w, path.Join(dir, "package.json")).Str("packageManager"), "@")
-	has := func(name string) bool { return w.Read(path.Join(dir, name)) != nil }
-	switch {
-	case slices.Contains([]string{"npm", "pnpm", "yarn", "bun"}, declared):
-		return declared
-	case has("pnpm-lock.yaml"), has("pnpm-workspace.yaml"):
-		return "pnpm"
-	case has("yarn.lock"):
-		return "yarn"
-	case has("bun.lock"):
-		return "bun"
+// managerIn returns the package manager of the package.json in a folder, which need not be a package.
+func managerIn(w *workspace.Workspace, dir string) workspace.Manager {
+	own := workspace.Artifact{Ecosystem: workspace.NPM, Root: dir}
+	for _, p := range w.Packages {
+		for _, a := range p.Manifests() {
+			if a.Ecosystem == workspace.NPM && a.Dir == dir {
+				own = a
+			}
+		}
 	}
-	return ""
+	m, _ := workspace.ManagerOf(w.Root(), own) // the ecosystem has a default
+	return m
 }
 
 var (
