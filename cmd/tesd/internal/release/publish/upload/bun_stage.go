@@ -32,8 +32,7 @@ func (b stagingBun) view(ctx context.Context, selector string, fields ...string)
 	if err != nil {
 		return "", err
 	}
-	args := slices.Concat([]string{"view", "--json", b.Name + "@" + selector}, fields, b.registryFlags(x))
-	return b.query(ctx, withShortRetries(b.npmCommand(args...)))
+	return b.viewWithNPM(ctx, x, selector, fields)
 }
 
 // guardLogin returns nil, because only npm sends requests.

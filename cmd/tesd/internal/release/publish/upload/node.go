@@ -48,6 +48,7 @@ type nodeManager interface {
 	settingsDir() string
 
 	// view returns some fields of the version that a dist-tag or a range selects, in JSON.
+	// The answer is empty, or fails with [nodeOtherVersions], if it selects none.
 	view(ctx context.Context, selector string, fields ...string) (string, error)
 
 	// dryRunner returns how a dry run can ask it for its registry, or nil if that is not harmless.

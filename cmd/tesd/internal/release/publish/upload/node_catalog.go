@@ -50,14 +50,19 @@ func (p nodePackage) offer(ctx context.Context) (workspace.Offer, error) {
 	found, err := p.readView(p.client.view(ctx, LatestTag, offerFields()...))
 	latest := found.latest()
 	if errors.Is(err, errOtherPrereleases) {
-		// A range accepts only the pre-releases of the final versions that it mentions.
-		final, _, _ := strings.Cut(p.listedVersion(), "-")
-		found, err = p.readView(p.client.view(ctx, ">=0.0.0-0 || >="+final+"-0", offerFields()...))
+		found, err = p.readView(p.client.view(ctx, p.anyVersion(), offerFields()...))
 	}
 	if errors.Is(err, errOtherPrereleases) {
 		return workspace.Offer{IsPartial: true}, nil
 	}
 	return found.offer(latest), err
+}
+
+// anyVersion returns the widest range. A range accepts only the pre-releases of the final versions
+// that it mentions.
+func (p nodePackage) anyVersion() string {
+	final, _, _ := strings.Cut(p.listedVersion(), "-")
+	return ">=0.0.0-0 || >=" + final + "-0"
 }
 
 // latest returns the version in a view of the dist-tag "latest". Bun 1.3 prints no dist-tags.

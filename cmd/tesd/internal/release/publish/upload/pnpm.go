@@ -13,6 +13,9 @@ import (
 	"golang.org/x/mod/semver"
 )
 
+// pnpmNoVersions is what version 11 and later say about a package whose list of versions is empty.
+const pnpmNoVersions = `ERR_PNPM_NO_VERSIONS`
+
 type pnpm struct{ *nodePackage }
 
 func pnpmHome() home {
@@ -25,6 +28,7 @@ func pnpmHome() home {
 
 func (p pnpm) traits() traits {
 	t := p.nodePackage.traits()
+	t.statusPrefix += `|ERR_PNPM_FETCH_`
 	if p.scope() == "" {
 		t.indexSettings = "publishConfig.registry or pnpm_config_registry (up to pnpm 10, npm_config_registry)"
 	}
@@ -75,7 +79,29 @@ func (p pnpm) view(ctx context.Context, selector string, fields ...string) (stri
 	if err != nil {
 		return "", err
 	}
-	return p.query(ctx, view)
+	output, err := p.query(ctx, view)
+	switch {
+	case failedWith(err, pnpmNoVersions) && !failedWith(err, nodeUnpublished):
+		return `{"versions": []}`, nil
+	case failedWith(err, nodeOtherVersions) && selector == p.anyVersion() && !p.isKnownToUseNPM(ctx):
+		return p.viewAgain(ctx, selector, fields)
+	}
+	return output, err
+}
+
+// viewAgain lets npm answer for a package that pnpm has found, but of which it matches no version.
+// That does not prove that there are only pre-releases: if the dist-tag "latest" names a version
+// which the index does not list, pnpm matches no range at all.
+func (p pnpm) viewAgain(ctx context.Context, selector string, fields []string) (string, error) {
+	x, err := p.index(ctx)
+	if err != nil {
+		return "", err
+	}
+	output, err := p.viewWithNPM(ctx, index{address: withoutLogin(x.address)}, selector, fields)
+	if err != nil && !failedWith(err, nodeOtherVersions) { // %v, because even a 404 is no answer now
+		return "", fmt.Errorf(`the dist-tag "latest" of %s names no listed version, so only npm can list the versions: %v`, p.Name, err)
+	}
+	return output, err
 }
 
 // viewAll needs a pnpm that leaves the question to npm.
