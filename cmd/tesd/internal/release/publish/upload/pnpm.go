@@ -44,6 +44,12 @@ func (p pnpm) usesNPM(ctx context.Context) (bool, error) {
 	return semver.Compare("v"+version, "v11") < 0, err
 }
 
+// version returns that of the program, or "" after an error, which [pnpm.index] reports.
+func (p pnpm) version(ctx context.Context) string {
+	version, _ := p.sharedQuery(ctx, command{dir: p.Root, args: []string{"pnpm", "--version"}})
+	return version
+}
+
 // declaredVersion returns what the workspace asks for, such as "pnpm@12.1.0" or "^12.1.0", or "".
 func (p pnpm) declaredVersion() string {
 	root := p.PackageJSON(p.Root)
@@ -53,7 +59,7 @@ func (p pnpm) declaredVersion() string {
 // isKnownToUseNPM reports whether the pnpm that uploads is certainly version 10 or older.
 // A range such as ">=10" or "^10 || ^12" leaves that open.
 func (p pnpm) isKnownToUseNPM(ctx context.Context) bool {
-	version, _ := p.sharedQuery(ctx, command{dir: p.Root, args: []string{"pnpm", "--version"}})
+	version := p.version(ctx)
 	if p.isForJob {
 		version, _ = p.jobVersion()
 	}
@@ -203,7 +209,7 @@ func (p pnpm) upload(ctx context.Context, files []string, o Options) error {
 		return err
 	}
 	// Version 10 hands the archive to npm. Earlier ones may run hooks, and later ones need no npm.
-	if version, _ := p.sharedQuery(ctx, command{dir: p.Root, args: []string{"pnpm", "--version"}}); strings.HasPrefix(version, "10.") {
+	if strings.HasPrefix(p.version(ctx), "10.") {
 		c = allowingArchive(c)
 	}
 	return p.publishOrAsk(ctx, o, c)
@@ -216,7 +222,13 @@ func (p pnpm) publishCommand(ctx context.Context, file string) (command, error) 
 			return command{}, err
 		}
 	}
-	c, err := p.registryCommand(ctx, append(p.publishArgs(file), "--no-git-checks")...)
+	args, env := append(p.publishArgs(file), "--no-git-checks"), []string(nil)
+	// Older versions hand that flag to npm, and npm 12 rejects it.
+	if version := "v" + p.version(ctx); semver.IsValid(version) && semver.Compare(version, "v10.28") < 0 {
+		args, env = p.publishArgs(file), []string{"npm_config_git_checks=false"}
+	}
+	c, err := p.registryCommand(ctx, args...)
+	c.env = append(c.env, env...)
 	// pnpm 12 does not apply every setting in the manifest of an archive.
 	if p.Manifest.Str("publishConfig", "provenance") == "true" && !p.declinesProvenance() {
 		c.args = append(c.args, "--provenance")
