@@ -75,6 +75,10 @@ func uploadChecks() []uploadCheck {
 			required: phases{planned, reserved, built, begun, released, snapshot},
 		},
 		{
+			run: (*uploadChecker).checkRejections, needs: theIndexes,
+			required: phases{proposed, planned, reserved, released, snapshot}, // a begun release may have nothing left to send
+		},
+		{
 			run: (*uploadChecker).checkProvenance, needs: theIndexes,
 			required: phases{planned, reserved, released, snapshot}, // a begun release may have nothing left to sign
 		},

@@ -55,6 +55,11 @@ func (c *uploadChecker) checkCredentials(ctx context.Context) error {
 	return nil
 }
 
+// checkRejections returns an error if a package manager would reject an upload in any job.
+func (c *uploadChecker) checkRejections(ctx context.Context) error {
+	return c.batch.CheckRejections(ctx)
+}
+
 // checkProvenance returns an error if npm would refuse to sign. As with credentials, a dry run goes
 // on.
 func (c *uploadChecker) checkProvenance(ctx context.Context) error {

@@ -24,7 +24,7 @@ func (b bun) tokenVariable() string {
 // Before version 1.4, Bun chooses the login of the general registry in its files, and keeps it when
 // a flag or a variable names another registry. The error says that tesd cannot prevent that.
 func (b bun) loginEnv(ctx context.Context, to index) ([]string, error) {
-	version, _ := b.sharedQuery(ctx, command{dir: b.Root, args: []string{"bun", "--version"}})
+	version := b.version(ctx)
 	if !semver.IsValid("v" + version) {
 		version = "of an unknown version"
 	}

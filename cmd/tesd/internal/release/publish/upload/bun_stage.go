@@ -46,6 +46,12 @@ func (b stagingBun) wantsProvenance(ctx context.Context) bool {
 	return npm{b.nodePackage}.wantsProvenance(ctx)
 }
 
+func (b stagingBun) rejection(ctx context.Context, to index, isNew func() bool) string {
+	return npm{b.nodePackage}.rejection(ctx, to, isNew)
+}
+
+func (b stagingBun) inspect(ctx context.Context, i *inspection) { npm{b.nodePackage}.inspect(ctx, i) }
+
 func (b stagingBun) check(ctx context.Context, to *index) error {
 	if err := b.refuseOwnDirectory(); err != nil {
 		return err
@@ -67,7 +73,7 @@ func (b stagingBun) upload(ctx context.Context, files []string, o Options) error
 	if err != nil {
 		return err
 	}
-	args := append(b.publishArgs(files[0]), b.registryFlags(x)...)
+	args := slices.Concat(b.publishArgs(files[0]), b.registryFlags(x), npm{b.nodePackage}.accessFlags(ctx))
 	return b.publishOrAsk(ctx, o, allowingArchive(b.npmCommand(args...)))
 }
 

@@ -65,6 +65,10 @@ type manager interface {
 	// the index what it learns.
 	check(ctx context.Context, to *index) error
 
+	// rejection returns why it would reject the upload in any job, with the way out, or "". The text
+	// does not name the package. isNew reports whether the index lacks the package.
+	rejection(ctx context.Context, to index, isNew func() bool) string
+
 	// offer returns what the index has of the package. Unless the answer proves which final version
 	// is the latest, or that there is none, it returns an error. That is [ErrNoIndex] if the
 	// question cannot be asked, as for the next two.
@@ -130,6 +134,8 @@ type target struct {
 func (t target) tool() string { return t.facts.Name }
 
 func (target) guardLogin(context.Context, index) error { return nil }
+
+func (target) rejection(context.Context, index, func() bool) string { return "" }
 
 func (target) followArchive(*archive.Archive) {}
 

@@ -36,6 +36,8 @@ type nodePackage struct {
 	// registries is the publishConfig from which the upload takes its registry. After packing, it
 	// is that of the archive.
 	registries *manifest.Value
+
+	packed *manifest.Value // the manifest in the archive; nil before packing
 }
 
 // A nodeManager is npm, pnpm, Yarn or Bun. It has what differs between them, and gets the rest of
@@ -94,6 +96,7 @@ func (p nodePackage) traits() traits {
 func (p *nodePackage) followArchive(contents *archive.Archive) {
 	file, err := manifest.Decode("package.json", contents.Manifest())
 	if err == nil && file.Parse() == nil { // [archive.Archive.Inspect] refuses an invalid one
+		p.packed = file.Root
 		p.registries = file.Root.Get("publishConfig")
 	}
 }

@@ -80,6 +80,28 @@ func (p pnpm) wantsProvenance(ctx context.Context) bool {
 	return p.asksForProvenance(func() bool { return p.setting(ctx, p.settingsDir(), "provenance") == "true" })
 }
 
+// signsLikeNPM reports whether npm's rule about access applies. pnpm signs with npm or its library
+// up to version 11, which can also take the access from settings that npm does not read.
+func (p pnpm) signsLikeNPM(ctx context.Context) bool {
+	ownAccess := cmp.Or(p.getenv("pnpm_config_access"), p.workspaceSetting(ctx, "access"))
+	return semver.Compare("v"+p.version(ctx), "v12.0.0-0") < 0 && ownAccess != "public"
+}
+
+func (p pnpm) rejection(ctx context.Context, to index, isNew func() bool) string {
+	if !p.signsLikeNPM(ctx) {
+		return ""
+	}
+	return npm{p.nodePackage}.rejection(ctx, to, isNew)
+}
+
+func (p pnpm) inspect(ctx context.Context, i *inspection) {
+	if p.isKnownToUseNPM(ctx) {
+		npm{p.nodePackage}.inspect(ctx, i)
+	} else {
+		p.nodePackage.inspect(ctx, i)
+	}
+}
+
 func (p pnpm) view(ctx context.Context, selector string, fields ...string) (string, error) {
 	view, err := p.viewCommand(ctx, p.Name+"@"+selector, fields)
 	if err != nil {
@@ -211,6 +233,9 @@ func (p pnpm) upload(ctx context.Context, files []string, o Options) error {
 	// Version 10 hands the archive to npm. Earlier ones may run hooks, and later ones need no npm.
 	if strings.HasPrefix(p.version(ctx), "10.") {
 		c = allowingArchive(c)
+	}
+	if p.signsLikeNPM(ctx) {
+		c.args = append(c.args, npm{p.nodePackage}.accessFlags(ctx)...)
 	}
 	return p.publishOrAsk(ctx, o, c)
 }

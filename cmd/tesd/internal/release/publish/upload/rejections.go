@@ -1,0 +1,36 @@
+package upload
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"sync"
+
+	"github.com/tesd/tesd/internal/text/phrase"
+)
+
+// CheckRejections returns an error if the settings of a package make its package manager reject the
+// upload, whichever job runs it. It follows [Batch.Locate].
+func (b *Batch) CheckRejections(ctx context.Context) error {
+	askAll := sync.OnceFunc(func() { b.askTogether(ctx, b.artifacts()) })
+	rejected := make(map[string][]*artifact)
+	for _, a := range b.artifacts() {
+		if a.pkg.SkipsUpload {
+			continue
+		}
+		isNew := func() bool {
+			askAll()
+			return b.isNew(ctx, a)
+		}
+		if reason := a.rejection(ctx, a.destination, isNew); reason != "" {
+			rejected[reason] = append(rejected[reason], a)
+		}
+	}
+	var errs []error
+	for _, reason := range slices.Sorted(maps.Keys(rejected)) {
+		errs = append(errs, fmt.Errorf("cannot upload %s: %s", phrase.AllOf(namesOf(rejected[reason])), reason))
+	}
+	return errors.Join(errs...)
+}
