@@ -3,6 +3,7 @@ package git
 import (
 	"bufio"
 	"cmp"
+	"compress/flate"
 	"context"
 	"io"
 	"os"
@@ -123,4 +124,24 @@ func (r *Repo) Sizes(ctx context.Context) (map[string]int64, error) {
 		sizes[path], _ = strconv.ParseInt(info[strings.LastIndexByte(info, ' ')+1:], 10, 64) // a submodule has "-"
 	})
 	return sizes, err
+}
+
+// CompressedSize returns about how many bytes the committed files at some paths take in a zip
+// archive. Unlike "git archive", it obeys no attributes.
+func (r *Repo) CompressedSize(ctx context.Context, paths []string) (int64, error) {
+	var size byteCounter
+	names := "HEAD:" + strings.Join(paths, "\nHEAD:")
+	err := r.stream(ctx, names, []string{"cat-file", "--batch=%(objectsize)", "--buffer"}, func(in *bufio.Reader) error {
+		w, _ := flate.NewWriter(&size, flate.DefaultCompression) // the level is valid
+		_, err := io.Copy(w, in)
+		return cmp.Or(err, w.Close())
+	})
+	return int64(size), err
+}
+
+type byteCounter int64
+
+func (c *byteCounter) Write(p []byte) (int, error) {
+	*c += byteCounter(len(p))
+	return len(p), nil
 }

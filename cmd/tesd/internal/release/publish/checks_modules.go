@@ -40,6 +40,7 @@ func checkModules(ctx context.Context, repo *git.Repo, d *decision) error {
 		return err
 	}
 	var problems strings.Builder
+	advice := "Rename or remove the files in a new commit. A go.mod of its own leaves a folder out of the module."
 	for _, r := range d.Releases {
 		if !isModule(r) || r.Base.Private {
 			continue
@@ -51,14 +52,40 @@ func checkModules(ctx context.Context, repo *git.Repo, d *decision) error {
 		if checked.SizeError != nil {
 			fmt.Fprintf(&problems, "  %s: %v\n", r, checked.SizeError)
 		}
+		fits, err := fitsIntoArchive(ctx, repo, r.Base.Dir, sizes)
+		if err != nil {
+			return err
+		}
+		if !fits {
+			fmt.Fprintf(&problems, "  %s: its folder takes more than 500 MiB even when it is compressed, and nested modules count too\n", r)
+			advice = "Move large files out of the module's folder in a new commit."
+		}
 	}
 	if problems.Len() == 0 {
 		return nil
 	}
-	return fmt.Errorf("nobody could download these versions, because Go refuses their files:\n%s"+
-		"Rename or remove the files in a new commit. A go.mod of its own leaves a folder out of the module.\n"+
+	return fmt.Errorf("nobody could download these versions, because Go refuses their files:\n%s%s\n"+
 		"If nobody gets a module with Go, set packages.ID.private to true in %s",
-		&problems, config.FileName)
+		&problems, advice, config.FileName)
+}
+
+// fitsIntoArchive reports whether Go accepts the archive that git makes of a module's whole folder,
+// from which Go then takes the module. Only a large folder is measured.
+func fitsIntoArchive(ctx context.Context, repo *git.Repo, dir string, sizes map[string]int64) (bool, error) {
+	var names []string
+	var total int64
+	for name, size := range sizes {
+		if dir == "." || strings.HasPrefix(name, dir+"/") {
+			names = append(names, name)
+			total += size
+		}
+	}
+	if total <= zip.MaxZipFile {
+		return true, nil
+	}
+	slices.Sort(names)
+	compressed, err := repo.CompressedSize(ctx, names)
+	return compressed <= zip.MaxZipFile, err
 }
 
 // moduleFiles returns those of the tracked files that are below the directory of a module. Go
