@@ -4,11 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io/fs"
 	"maps"
-	"os"
 	"path"
-	"path/filepath"
 	"slices"
 	"strings"
 
@@ -28,51 +25,26 @@ var ErrLaterDependencies = errors.New("the dependencies of a later commit")
 // An installation is the dependencies that were installed for a lock file before tesd checked out another version of it.
 type installation struct {
 	lockFile string
-	records  []string         // see [workspace.Manager.InstallRecords]
-	times    map[string]int64 // see [installTimes]
+	times    map[string]int64 // see [workspace.InstallTimes]
 }
 
 // findLaterInstallations returns the installations in the work tree of head whose lock files differ from those of a merge.
 func findLaterInstallations(ctx context.Context, repo *git.Repo, merge, head string) (found []installation, err error) {
-	var lockFiles, records []string
+	var lockFiles []string
 	for _, m := range workspace.Managers() {
 		if m.Ecosystem == workspace.NPM {
 			lockFiles = append(lockFiles, m.LockFiles...)
-			records = append(records, m.InstallRecords...)
 		}
 	}
 	err = repo.Files(ctx, []git.Diff{{From: merge, To: head}}, git.DiffOptions{}, func(_ git.Diff, f git.FileChange) {
 		if !slices.Contains(lockFiles, path.Base(f.Path)) {
 			return
 		}
-		if times := installTimes(repo.Root, f.Path, records); len(times) > 0 {
-			found = append(found, installation{f.Path, records, times})
+		if times := workspace.InstallTimes(repo.Root, f.Path); len(times) > 0 {
+			found = append(found, installation{f.Path, times})
 		}
 	})
 	return found, err
-}
-
-// installTimes returns the modification times of the files that installing from a lock file writes, but a build does not.
-// npm, pnpm and Yarn keep a record of what they have installed. Bun has none, so the folders of the packages stand in for it.
-func installTimes(root, lockFile string, records []string) map[string]int64 {
-	dir := filepath.Join(root, path.Dir(lockFile))
-	times := modificationTimes(dir, records)
-	if len(times) > 0 {
-		return times
-	}
-	packages, _ := fs.Glob(os.DirFS(dir), "node_modules/[^.]*") // the pattern is valid
-	return modificationTimes(dir, append(packages, "node_modules/.bun"))
-}
-
-// modificationTimes returns the times of those files in a folder that exist.
-func modificationTimes(dir string, names []string) map[string]int64 {
-	times := make(map[string]int64)
-	for _, name := range names {
-		if info, err := os.Lstat(filepath.Join(dir, name)); err == nil {
-			times[name] = info.ModTime().UnixNano()
-		}
-	}
-	return times
 }
 
 // serves reports whether an artifact can load the installed packages. Node.js looks for them in every folder above it.
@@ -85,7 +57,7 @@ func (i installation) serves(a workspace.Artifact) bool {
 // follows the build and the packing, because either may install the dependencies anew.
 func (c commands) checkInstallations(ctx context.Context) error {
 	for _, later := range c.laterInstallations {
-		if isReplaced := !maps.Equal(later.times, installTimes(c.checkout.Root, later.lockFile, later.records)); isReplaced {
+		if isReplaced := !maps.Equal(later.times, workspace.InstallTimes(c.checkout.Root, later.lockFile)); isReplaced {
 			continue
 		}
 		isAffected := func(a workspace.Artifact) bool { return later.serves(a) && c.buildsOrBundles(a) }

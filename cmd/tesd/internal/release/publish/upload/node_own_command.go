@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 )
 
 // DistTagFlag is what an upload command of the user's own gives to the tool that publishes. The
@@ -132,4 +133,17 @@ func (c *OwnCommand) Env(tag string, getenv func(string) string) []string {
 		env = append(env, "pnpm_config_tag="+tag)
 	}
 	return append(env, distTagEnv(tag)...)
+}
+
+// CheckForNPM returns an error if "npm publish" would upload a package that nobody can install. Unlike pnpm, Yarn and
+// Bun, npm does not replace the ranges that only have a meaning inside a workspace.
+func CheckForNPM(a workspace.Artifact) error {
+	for _, field := range []string{"dependencies", "peerDependencies", "optionalDependencies"} {
+		for _, v := range a.Manifest.All(field) {
+			if strings.HasPrefix(v.Text, "workspace:") || strings.HasPrefix(v.Text, "catalog:") {
+				return v.Errorf("npm would upload %s with the range %q, which nobody can install; only pnpm, Yarn and Bun replace it", a.Name, v.Text)
+			}
+		}
+	}
+	return nil
 }
