@@ -67,6 +67,37 @@ func TestProvenanceByHand(t *testing.T) {
 	}
 }
 
+// TestBunAndProvenance checks that even a dry run refuses what Bun would reject at the upload, and that
+// the advised variable lets Bun upload.
+func TestBunAndProvenance(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	m := realManagers()["bun"]
+	m.project += "\nnpm pkg set --json publishConfig.provenance=true"
+	p := m.start(t, "bun", m.index(t))
+
+	p.sh(inRepo+"refuse --index $INDEX --dry-run", "which Bun cannot generate", "npm_config_provenance=false")
+	p.sh(inRepo+"npm_config_provenance=false tesd publish --index $INDEX", "uploaded oak@1.0.1 with bun")
+}
+
+// TestGoModuleWithLargeNestedModule checks that tesd refuses a module whose folder Go could not pack,
+// but not one whose data compresses well.
+func TestGoModuleWithLargeNestedModule(t *testing.T) {
+	testenv.SkipUnlessFull(t)
+	t.Parallel()
+	for source, command := range map[string]string{
+		"/dev/urandom": "refuse --offline --dry-run; grep 'nested modules count too' ../said",
+		"/dev/zero":    "tesd publish --offline --dry-run",
+	} {
+		newProject(t, indextest.EmptyNPM(t)).sh(`mkdir -p repo/data; cd repo
+			echo 'module example.test/oak' > go.mod; echo 'package oak' > oak.go; echo 'module example.test/data' > data/go.mod
+			git init -qb main; git add -A; git commit -qm 'chore: start'; git tag v1.0.0
+			head -c 50000000 ` + source + ` > data/0; for i in 1 2 3 4 5 6 7 8 9 10; do ln data/0 data/$i; done
+			echo >> oak.go; git -c core.compression=0 add -A; git commit -qm 'fix: oak'; cd ..
+			` + inRepo + command)
+	}
+}
+
 // TestUnreadableSubmodule checks that only the committed files of a submodule are uploaded if git
 // takes it for another user's.
 func TestUnreadableSubmodule(t *testing.T) {

@@ -62,7 +62,8 @@ case "${0##*/} $*" in
   *" --dry-run"*) echo "Registry: ${ANSWER-` + npmsPublic + `}" ;;
   "bun --version") echo "${BUN_VERSION-1.5.0}" ;;
   "pnpm --version") echo "${PNPM_VERSION-12.0.0}" ;;
-  *" --version") echo 11.15.0 ;;
+  *" --version") echo "${NPM_VERSION-11.15.0}" ;;
+  "npm access"*) echo "a: $ACCESS" ;;
   "npm config get registry --global"*) echo ` + npmsPublic + ` ;;
   "npm config list"*) echo "$NPM_LISTING" ;;
   "yarn config get npmRegistries"*) echo "$YARN_REGISTRIES" ;;
