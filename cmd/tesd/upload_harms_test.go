@@ -67,8 +67,8 @@ func TestProvenanceByHand(t *testing.T) {
 	}
 }
 
-// TestBunAndProvenance checks that even a dry run refuses what Bun would reject at the upload, and that
-// the advised variable lets Bun upload.
+// TestBunAndProvenance checks that even a dry run refuses what Bun would reject at the upload, and
+// that the advised variable lets Bun upload.
 func TestBunAndProvenance(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -80,8 +80,8 @@ func TestBunAndProvenance(t *testing.T) {
 	p.sh(inRepo+"npm_config_provenance=false tesd publish --index $INDEX", "uploaded oak@1.0.1 with bun")
 }
 
-// TestGoModuleWithLargeNestedModule checks that tesd refuses a module whose folder Go could not pack,
-// but not one whose data compresses well.
+// TestGoModuleWithLargeNestedModule checks that tesd refuses a module whose folder Go could not
+// pack, but not one whose data compresses well.
 func TestGoModuleWithLargeNestedModule(t *testing.T) {
 	testenv.SkipUnlessFull(t)
 	t.Parallel()

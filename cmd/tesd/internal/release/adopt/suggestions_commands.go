@@ -52,7 +52,8 @@ func scriptCommand(w *workspace.Workspace, dir, name string) string {
 	return "(cd " + phrase.ShellQuote(dir) + " && " + command + ")"
 }
 
-// managerIn returns the package manager of the package.json in a folder, which need not be a package.
+// managerIn returns the package manager of the package.json in a folder, which need not be a
+// package.
 func managerIn(w *workspace.Workspace, dir string) workspace.Manager {
 	own := workspace.Artifact{Ecosystem: workspace.NPM, Root: dir}
 	for _, p := range w.Packages {

@@ -7,8 +7,9 @@ import (
 	"path/filepath"
 )
 
-// InstallTimes returns the modification times of the files that installing from a lock file writes, but a build does not.
-// npm, pnpm and Yarn keep a record of what they have installed. Bun has none, so the folders of the packages stand in for it.
+// InstallTimes returns the modification times of the files that installing from a lock file writes,
+// but a build does not. npm, pnpm and Yarn keep a record of what they have installed. Bun has none,
+// so the folders of the packages stand in for it.
 func InstallTimes(root, lockFile string) map[string]int64 {
 	var records []string
 	for _, m := range Managers() {

@@ -20,7 +20,8 @@ type Manager struct {
 	LockFiles    []string
 	SettingsFile string // its own file that can choose an index; it can be empty
 
-	// InstallRecords are the files that it writes when it installs dependencies, but not in a build.
+	// InstallRecords are the files that it writes when it installs dependencies, but not in a
+	// build.
 	InstallRecords []string
 
 	// Relock is the command that updates its lock file, if tesd cannot edit that file.
@@ -33,8 +34,8 @@ type Manager struct {
 	isUsed func(project) bool
 }
 
-// Managers returns all package managers. A project gets the first of its ecosystem that it asks for,
-// so the default comes last.
+// Managers returns all package managers. A project gets the first of its ecosystem that it asks
+// for, so the default comes last.
 func Managers() []Manager {
 	return []Manager{
 		{

@@ -60,7 +60,8 @@ func (b *Batch) awaitListing(ctx context.Context, a *artifact) error {
 		if exists {
 			return nil
 		}
-		// Settings can hide a version from one question but not from the other, as vendored sources do.
+		// Settings can hide a version from one question but not from the other, as vendored sources
+		// do.
 		if offer, _ := b.offerOf(ctx, a, kept); offer.Latest == a.Version {
 			return nil
 		}

@@ -37,9 +37,10 @@ func (b *Batch) Check(ctx context.Context) error {
 	return cmp.Or(err, cmp.Or(loggedOut...))
 }
 
-// explainDenial turns the failure of an upload into a [RefusalError] if the index has refused it for
-// an unknown reason, with a status that it repeats on every attempt. npm's registry answers 404 to
-// credentials that may not publish a package, and 422 to provenance that names another repository.
+// explainDenial turns the failure of an upload into a [RefusalError] if the index has refused it
+// for an unknown reason, with a status that it repeats on every attempt. npm's registry answers 404
+// to credentials that may not publish a package, and 422 to provenance that names another
+// repository.
 func (a *artifact) explainDenial(err error) error {
 	_, isExplained := errors.AsType[*RefusalError](err)
 	if isExplained || errors.Is(err, ErrExists) || !a.reports(err, 400, 401, 403, 404, 405, 413, 422) {
@@ -57,9 +58,9 @@ func noCredentials(format string, args ...any) error {
 	return credentialsError{fmt.Errorf(format, args...)}
 }
 
-// WithoutEmptySecrets removes the empty variables from which package managers read credentials. A CI
-// system sets a secret that does not exist to "", and uv would send that as a password instead of
-// using trusted publishing.
+// WithoutEmptySecrets removes the empty variables from which package managers read credentials. A
+// CI system sets a secret that does not exist to "", and uv would send that as a password instead
+// of using trusted publishing.
 //
 // Variables such as NPM_TOKEN stay, because only the user's files refer to them, and Yarn refuses a
 // file with an unset one.

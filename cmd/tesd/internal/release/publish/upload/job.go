@@ -36,7 +36,8 @@ type Login struct {
 	// NamesIndex is set if the checkout names an index, which is then usually a private one.
 	NamesIndex bool
 
-	// TrustedOnGitHub and TrustedOnGitLab are set if the ID token of a job there can replace the token.
+	// TrustedOnGitHub and TrustedOnGitLab are set if the ID token of a job there can replace the
+	// token.
 	TrustedOnGitHub, TrustedOnGitLab bool
 
 	// SpendsIDToken is set if the index exchanges an ID token for only one package.

@@ -65,8 +65,8 @@ type manager interface {
 	// the index what it learns.
 	check(ctx context.Context, to *index) error
 
-	// rejection returns why it would reject the upload in any job, with the way out, or "". The text
-	// does not name the package. isNew reports whether the index lacks the package.
+	// rejection returns why it would reject the upload in any job, with the way out, or "". The
+	// text does not name the package. isNew reports whether the index lacks the package.
 	rejection(ctx context.Context, to index, isNew func() bool) string
 
 	// offer returns what the index has of the package. Unless the answer proves which final version

@@ -91,8 +91,8 @@ func (p nodePackage) traits() traits {
 	return t
 }
 
-// followArchive makes the package take its registry from the manifest that its upload reads, which a
-// hook or the build may have changed.
+// followArchive makes the package take its registry from the manifest that its upload reads, which
+// a hook or the build may have changed.
 func (p *nodePackage) followArchive(contents *archive.Archive) {
 	file, err := manifest.Decode("package.json", contents.Manifest())
 	if err == nil && file.Parse() == nil { // [archive.Archive.Inspect] refuses an invalid one
@@ -267,7 +267,8 @@ func (p nodePackage) explainFailure(err error) error {
 	return asDuplicate(err, nodeDuplicate)
 }
 
-// isMember reports whether npm sees the package as a member of a workspace. It knows nothing of Lerna's packages.
+// isMember reports whether npm sees the package as a member of a workspace. It knows nothing of
+// Lerna's packages.
 func (p nodePackage) isMember() bool {
 	return p.Dir != p.Root && p.settings(p.Root, "package.json").Get("workspaces") != nil
 }
@@ -277,7 +278,8 @@ func (p nodePackage) ownScopeRegistry() string {
 	return p.registries.Str(p.scopeKey())
 }
 
-// registryFlags returns the flags with which npm uploads the package to an index, whichever one its settings name.
+// registryFlags returns the flags with which npm uploads the package to an index, whichever one its
+// settings name.
 func (p nodePackage) registryFlags(x index) []string {
 	flags := flag("registry", x.address)
 	if p.scope() != "" {

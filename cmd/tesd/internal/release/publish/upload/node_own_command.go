@@ -135,8 +135,9 @@ func (c *OwnCommand) Env(tag string, getenv func(string) string) []string {
 	return append(env, distTagEnv(tag)...)
 }
 
-// CheckForNPM returns an error if "npm publish" would upload a package that nobody can install. Unlike pnpm, Yarn and
-// Bun, npm does not replace the ranges that only have a meaning inside a workspace.
+// CheckForNPM returns an error if "npm publish" would upload a package that nobody can install.
+// Unlike pnpm, Yarn and Bun, npm does not replace the ranges that only have a meaning inside a
+// workspace.
 func CheckForNPM(a workspace.Artifact) error {
 	for _, field := range []string{"dependencies", "peerDependencies", "optionalDependencies"} {
 		for _, v := range a.Manifest.All(field) {

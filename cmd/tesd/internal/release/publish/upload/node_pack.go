@@ -27,8 +27,8 @@ func (p nodePackage) groupOfWorkspace(isMember bool, hooks ...string) string {
 
 // packTogether runs a call that packs into dir, and moves each archive into its member's folder.
 //
-// After any failure, the members are packed apart: an error must name its package, an old pnpm lacks
-// the call, and the archives of @a/b and a-b can have the same name.
+// After any failure, the members are packed apart: an error must name its package, an old pnpm
+// lacks the call, and the archives of @a/b and a-b can have the same name.
 func (p nodePackage) packTogether(ctx context.Context, o packing, args []string, members []*artifact, dir string, nameOf func(workspace.Artifact) string) error {
 	if p.run(ctx, o.run, command{dir: p.Root, args: args}) != nil {
 		return errPackApart

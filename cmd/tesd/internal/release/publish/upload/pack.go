@@ -65,7 +65,8 @@ func (e *PackError) Unwrap() error { return e.Err }
 
 // A groupPacker is a [manager] that can pack several artifacts in one call.
 type groupPacker interface {
-	// group returns a text that is equal for the artifacts of one call, or "" if this one is packed by itself.
+	// group returns a text that is equal for the artifacts of one call, or "" if this one is packed
+	// by itself.
 	group() string
 
 	// packGroup writes the archive of each member into the folder of that member. It can use the empty folder dir.

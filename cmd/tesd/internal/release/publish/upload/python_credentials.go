@@ -10,15 +10,16 @@ import (
 	"github.com/tesd/tesd/internal/text/textfile"
 )
 
-// credentialSources are the places in which uv or Poetry looks for credentials. Unlike the other package managers, neither
-// has a command that says whether it has any.
+// credentialSources are the places in which uv or Poetry looks for credentials. Unlike the other
+// package managers, neither has a command that says whether it has any.
 type credentialSources struct {
 	variables string   // matches NAME=VALUE for the variables that have credentials or lead to them
 	settings  string   // matches the same in the files
 	files     []string // of the checkout and of the user
 }
 
-// mayHaveCredentials returns false only if none of the sources mentions credentials, and the user has no netrc file.
+// mayHaveCredentials returns false only if none of the sources mentions credentials, and the user
+// has no netrc file.
 func (c *Checkout) mayHaveCredentials(s credentialSources) bool {
 	if slices.ContainsFunc(c.environ, regexp.MustCompile(`^NETRC=.|`+s.variables).MatchString) {
 		return true
@@ -31,7 +32,8 @@ func (c *Checkout) mayHaveCredentials(s credentialSources) bool {
 	})
 }
 
-// userFiles returns the places of files in the folders in which programs keep their settings and data, the user's own first.
+// userFiles returns the places of files in the folders in which programs keep their settings and
+// data, the user's own first.
 func (c *Checkout) userFiles(names ...string) (files []string) {
 	for _, name := range names {
 		files = append(files,

@@ -86,7 +86,8 @@ func TestProvenanceThatWouldBeRejected(t *testing.T) {
 	}
 }
 
-// TestPackageExtensions checks that the field is refused only if npm 12 would find it in the archive.
+// TestPackageExtensions checks that the field is refused only if npm 12 would find it in the
+// archive.
 func TestPackageExtensions(t *testing.T) {
 	const refusal = `npm 12 refuses to upload a package.json with the field "packageExtensions"`
 	public, npm12 := []string{"public"}, []string{"NPM_VERSION=12.2.3"}
@@ -136,8 +137,8 @@ func TestFlagsThatUploadsNeed(t *testing.T) {
 	}
 }
 
-// TestCargoNamesYoungVersions checks that a minimum age in the user's settings hides no version. The
-// fake Cargo acts as version 1.100 does with global-min-publish-age.
+// TestCargoNamesYoungVersions checks that a minimum age in the user's settings hides no version.
+// The fake Cargo acts as version 1.100 does with global-min-publish-age.
 func TestCargoNamesYoungVersions(t *testing.T) {
 	testenv.Need(t, "sh")
 	bin, root := t.TempDir(), t.TempDir()

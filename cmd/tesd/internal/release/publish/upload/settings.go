@@ -101,7 +101,8 @@ func (c *Checkout) home() string { return cmp.Or(c.getenv("HOME"), c.getenv("USE
 // inVariable spells the name of an index as Cargo and Poetry do in the names of their variables.
 func inVariable(name string) string { return strings.ToUpper(strings.ReplaceAll(name, "-", "_")) }
 
-// resolvePath returns the path that a name has when it is read in a folder. It keeps "..", which may follow a link.
+// resolvePath returns the path that a name has when it is read in a folder. It keeps "..", which
+// may follow a link.
 func resolvePath(dir, name string) string {
 	if filepath.IsAbs(name) {
 		return name

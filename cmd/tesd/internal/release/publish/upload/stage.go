@@ -11,7 +11,8 @@ import (
 // maintainer can still reject or approve the version.
 var errStaged = errors.New("the version is already staged, or was published before")
 
-// A stager is a [manager] that can stage a version, which the index then hides until a maintainer approves it.
+// A stager is a [manager] that can stage a version, which the index then hides until a maintainer
+// approves it.
 type stager interface {
 	// spec returns NAME@VERSION as the index lists it.
 	spec() string
