@@ -2,6 +2,7 @@ package upload
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net/http"
 	"slices"
@@ -154,9 +155,17 @@ func (c *Checkout) manager(a workspace.Artifact) (manager, error) {
 	return h.open(target{c, a, facts}), nil
 }
 
+// A statusError is the HTTP status with which an index has answered tesd itself.
+type statusError int
+
+func (e statusError) Error() string { return fmt.Sprintf("%d %s", int(e), http.StatusText(int(e))) }
+
 // reports reports whether err is a failure in which the package manager names one of some HTTP
 // statuses, as in "429 Too Many Requests" or "status 429". A number alone could be a file's size.
 func (a *artifact) reports(err error, statuses ...int) bool {
+	if status, ok := errors.AsType[statusError](err); ok {
+		return slices.Contains(statuses, int(status))
+	}
 	prefix := `(?i:status|code:?|error)\s+`
 	if own := a.traits().statusPrefix; own != "" {
 		prefix += "|" + own

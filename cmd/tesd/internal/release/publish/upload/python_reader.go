@@ -121,7 +121,7 @@ func (r pythonReader) get(ctx context.Context, address string, w io.Writer) (*ur
 	}
 	defer response.Body.Close()
 	if response.StatusCode >= http.StatusInternalServerError || response.StatusCode == http.StatusTooManyRequests {
-		return nil, fmt.Errorf("%w: %s has answered %s", errOutage, request.URL.Host, response.Status)
+		return nil, fmt.Errorf("%w: %s has answered %w", errOutage, request.URL.Host, statusError(response.StatusCode))
 	}
 	if response.StatusCode != http.StatusOK {
 		return nil, fmt.Errorf("%s has answered %s", request.URL.Host, response.Status)
