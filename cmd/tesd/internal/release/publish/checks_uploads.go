@@ -80,7 +80,7 @@ func uploadChecks() []uploadCheck {
 		},
 		{
 			run: (*uploadChecker).checkProvenance, needs: theIndexes,
-			required: phases{planned, reserved, released, snapshot}, // a begun release may have nothing left to sign
+			required: phases{proposed, planned, reserved, released, snapshot}, // a begun release may have nothing left to sign
 		},
 		{
 			// In the other phases, an earlier run may have uploaded the version, and must prove that.

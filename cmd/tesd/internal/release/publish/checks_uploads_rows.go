@@ -61,10 +61,10 @@ func (c *uploadChecker) checkRejections(ctx context.Context) error {
 }
 
 // checkProvenance returns an error if npm would refuse to sign. As with credentials, a dry run goes
-// on.
+// on. So does a proposal, because another job may release it.
 func (c *uploadChecker) checkProvenance(ctx context.Context) error {
 	err := c.batch.CheckProvenance(ctx)
-	if err != nil && c.isDryRun {
+	if err != nil && (c.isDryRun || c.state.Phase == upload.Proposed) {
 		c.checkout.Warnf("a real run would stop here: %v", err)
 		return nil
 	}

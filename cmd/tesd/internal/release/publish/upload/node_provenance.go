@@ -24,6 +24,9 @@ const (
 // which the public index would not accept from it. The error matches [ErrCredentials].
 func (b *Batch) CheckProvenance(ctx context.Context) error {
 	canSign, untrusted := b.checkout.signingJob()
+	if !canSign && b.Phase == Proposed { // the job that releases may get an ID token
+		return nil
+	}
 	var unsigned []*artifact
 	for _, a := range b.artifacts() {
 		m, isNode := a.manager.(nodeManager)
@@ -91,8 +94,13 @@ func (c *Checkout) declinesProvenance() bool {
 	return cmp.Or(c.getenv("npm_config_provenance"), c.getenv("NPM_CONFIG_PROVENANCE")) == "false"
 }
 
+// requestsProvenance reports whether the package manager is really asked to sign the upload.
+func (p nodePackage) requestsProvenance(ctx context.Context) bool {
+	return !p.declinesProvenance() && p.client.wantsProvenance(ctx)
+}
+
 // hasProvenance reports whether the upload to an index is signed with provenance.
 func (p nodePackage) hasProvenance(ctx context.Context, to index) bool {
 	isAdded := to.addsProvenance && p.Manifest.Str("publishConfig", "provenance") == ""
-	return !p.declinesProvenance() && (isAdded || p.client.wantsProvenance(ctx))
+	return isAdded && !p.declinesProvenance() || p.requestsProvenance(ctx)
 }

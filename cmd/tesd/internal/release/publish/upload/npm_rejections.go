@@ -12,7 +12,8 @@ import (
 // upload with npm, or with its library.
 
 func (n npm) rejection(ctx context.Context, to index, isNew func() bool) string {
-	if n.scope() == "" || !n.hasProvenance(ctx, index{}) { // see [npm.accessFlags]
+	isPublic := n.scope() == "" || n.Manifest.Str("publishConfig", "access") == "public" // see [npm.accessFlags]
+	if isPublic || !n.requestsProvenance(ctx) {
 		return ""
 	}
 	access := n.statedAccess(ctx)
@@ -44,7 +45,7 @@ func (n npm) isCalledPrivate(ctx context.Context, to index) bool {
 // accessFlags states that a package without a scope is public, which it always is. Otherwise npm
 // would sign it only if the index has it, and says so.
 func (n npm) accessFlags(ctx context.Context) []string {
-	if canSign, _ := n.signingJob(); canSign && n.scope() == "" && n.hasProvenance(ctx, index{}) && n.statedAccess(ctx) == "" {
+	if canSign, _ := n.signingJob(); canSign && n.scope() == "" && n.requestsProvenance(ctx) && n.statedAccess(ctx) == "" {
 		return []string{"--access=public"}
 	}
 	return nil

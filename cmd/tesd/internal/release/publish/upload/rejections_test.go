@@ -156,3 +156,18 @@ if [ "$CARGO_RESOLVER_INCOMPATIBLE_PUBLISH_AGE" = allow ]; then echo Adding a v1
 		t.Errorf("got the latest version %q and the error %v, want 1.5.0", offer.Latest, err)
 	}
 }
+
+// TestProposalKnowsOnlyItsOwnLimits checks that the job that proposes reports what the public index
+// would reject, but not that it lacks an ID token.
+func TestProposalKnowsOnlyItsOwnLimits(t *testing.T) {
+	useFakeManagers(t)
+	check := func(environ ...string) error {
+		b := checkoutCase{environ: environ, flags: []string{"public"}}.open(t, files{"package.json": signedWithoutScope})
+		b.Phase = upload.Proposed
+		must(t, b.Locate(t.Context()))
+		return b.CheckProvenance(t.Context())
+	}
+
+	must(t, check())
+	wantError(t, check(onGitHub("RUNNER_ENVIRONMENT=self-hosted")...), "from a self-hosted runner")
+}
