@@ -76,6 +76,9 @@ func TestSameSituationsForEveryManager(t *testing.T) {
 					continue
 				}
 				t.Run(s.name, func(t *testing.T) {
+					if program == "pnpm12.0" && s.status >= http.StatusTooManyRequests {
+						t.Skip("this version retries for more than a minute, whatever its settings say")
+					}
 					index.Intercept(s.answer(oak.Ecosystem))
 					b.open(nil) // forgets the last answer
 
@@ -152,7 +155,7 @@ func (s situation) answer(ecosystem string) indextest.Interceptor {
 		default:
 			w.Header().Set("Content-Type", "text/html")
 			for _, v := range slices.Concat(s.versions, s.yanked) {
-				mark := map[bool]string{true: "data-yanked"}[slices.Contains(s.yanked, v)]
+				mark := map[bool]string{true: `data-yanked=""`}[slices.Contains(s.yanked, v)]
 				fmt.Fprintf(w, `<a href="/oak-%s-py3-none-any.whl" data-requires-python=%q %s>oak-%[1]s-py3-none-any.whl</a>`, v, s.python, mark)
 			}
 		}
