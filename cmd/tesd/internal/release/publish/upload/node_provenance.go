@@ -15,7 +15,7 @@ const nodeCannotSign = `(?i)provenance generation (not supported|is only support
 	`(can't|cannot) generate provenance|when publishing with provenance`
 
 const (
-	withoutProvenance = "To upload without provenance, run the command with npm_config_provenance=false in the environment."
+	withoutProvenance = "To upload without provenance, set npm_config_provenance=false in each job that runs tesd."
 	provenanceAdvice  = `Release from a job of GitHub Actions with "id-token: write", or from one of GitLab CI with SIGSTORE_ID_TOKEN. ` +
 		withoutProvenance
 )

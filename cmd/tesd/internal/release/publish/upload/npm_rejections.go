@@ -39,7 +39,8 @@ func (n npm) statedAccess(ctx context.Context) string {
 func (n npm) isCalledPrivate(ctx context.Context, to index) bool {
 	args := append([]string{"npm", "access", "get", "status", n.Name, "--force"}, n.registryFlags(index{address: withoutLogin(to.address)})...)
 	output, err := n.query(ctx, withShortRetries(command{dir: n.client.settingsDir(), args: args}))
-	return failedWith(err, nodeAbsent) || strings.HasSuffix(output, ": private")
+	lacksRoute := failedWith(err, nodeAbsent+`|E400|E405`)
+	return lacksRoute || strings.HasSuffix(output, ": private")
 }
 
 // accessFlags states that a package without a scope is public, which it always is. Otherwise npm
