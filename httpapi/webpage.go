@@ -138,8 +138,8 @@ func withoutComments(script []byte) []byte {
 // compress returns data in the format of gzip.
 func compress(data []byte) []byte {
 	var buffer bytes.Buffer
-	w := gzip.NewWriter(&buffer)
-	w.Write(data) // writing to a buffer cannot fail
+	w, _ := gzip.NewWriterLevel(&buffer, gzip.BestCompression) // the level is valid
+	w.Write(data)                                              // writing to a buffer cannot fail
 	w.Close()
 	return buffer.Bytes()
 }

@@ -32,8 +32,8 @@ func TestPageOfAnEmptyNode(t *testing.T) {
 	const files = `performance.getEntriesByType("resource").filter((r) => r.name.includes("/web/"))`
 	size, err := strconv.Atoi(p.eval(files + `.reduce((sum, r) => sum + r.encodedBodySize, 0)`))
 	t.Logf("the first view takes %d bytes", size)
-	if err != nil || size == 0 || size > 152_000 {
-		t.Errorf("want 1 to 152,000 bytes; error: %v", err)
+	if err != nil || size == 0 || size > 140_000 {
+		t.Errorf("want 1 to 140,000 bytes; error: %v", err)
 	}
 	p.until(`!` + files + `.some((r) => /markdown-it/.test(r.name))`)
 	p.checkOnPhoneAndDesktop()
