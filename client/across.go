@@ -20,6 +20,7 @@ type EntityMatch struct {
 	Type           string `json:"type" format:"entityType" doc:"What the entity stands for, as in its definition."`
 	CurrentVersion string `json:"currentVersion" doc:"The version that the entity has now."`
 	Description    string `json:"description,omitzero" doc:"The free-form text of its definition."`
+	Version        string `json:"version,omitzero" doc:"The version that the search has named, if any."`
 }
 
 // An AllEntitiesResponse is one page of a search of all registries.
@@ -31,7 +32,7 @@ type AllEntitiesResponse struct {
 // AllEntitiesOptions select the entities that [Client.AllEntities] returns.
 type AllEntitiesOptions struct {
 	// Query, if set, selects only entities whose id, name, description, labels or former ids
-	// contain this text, ignoring case.
+	// contain each word of this text, ignoring case. KEY=VALUE and NAME@VERSION need a whole value.
 	Query string
 
 	// Limit is the maximum number of entities. Zero means no limit.

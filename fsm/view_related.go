@@ -39,6 +39,22 @@ func (r Registry) PreviousReleases(versions []EntityVersion) ([]string, error) {
 // IsReverted reports whether a transaction has been reverted, and not restored since.
 func (r Registry) IsReverted(revision uint64) bool { return r.registry.holds.reverted(revision) }
 
+// RevertOf returns the revision that has reverted a transaction, and those of its versions that are
+// still released, as ENTITY@VERSION. It returns 0 unless t is reverted, and is no revert itself.
+func (r Registry) RevertOf(t *Transaction) (revision uint64, kept []string) {
+	mark := r.registry.holds.mark(t.Revision)
+	if !mark.undone {
+		return 0, nil
+	}
+	stands := func(e ledgerEntry) bool { return e.state == VersionReleased && e.revision == t.Revision }
+	for _, c := range t.Changes {
+		if r.state.has(ledgerIsComplete) && slices.ContainsFunc(r.registry.findAll(c.EntityID, c.NewVersion), stands) {
+			kept = append(kept, EntityVersion{c.EntityID, c.NewVersion}.name())
+		}
+	}
+	return mark.last, kept
+}
+
 // PreviousPut returns the request of the put that another one has replaced. A put keeps some fields
 // if it omits them, so the result gets those that put sets from the puts before it, as far as the
 // history has any. It is nil if the history no longer has that definition, or if it came from a list

@@ -9,6 +9,7 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/fsm"
+	"github.com/tesd/tesd/internal/wire"
 )
 
 // A rank says how well an entity matches the text of a search. The lowest is the best.
@@ -21,7 +22,8 @@ const (
 	rankPartOfName       // the id or the name contains the text
 	rankDescription      // only the description, a label or a former id does
 
-	// rankWords is added to the rank of the best word if only the separate words of the text match.
+	// rankWords is added to the rank of the best word unless a text of several words matches as a
+	// whole.
 	rankWords = rankDescription
 )
 
@@ -37,7 +39,7 @@ func (k matchKey) compare(other matchKey) int {
 
 type entitySearch struct {
 	text  string   // in lower case
-	words []string // of text
+	words []string // of the text as it was given
 	after matchKey
 	limit int
 }
@@ -45,14 +47,14 @@ type entitySearch struct {
 // searchPage is the default size of a page of a search.
 const searchPage = 100
 
-// maxSearchWords bounds the cost of a search. A text with more words matches only as a whole.
-const maxSearchWords = 8
+// maxSearchTerms bounds the cost of a search. A text with more terms matches only as a whole.
+const maxSearchTerms = 8
 
 func parseEntitySearch(in *input) (p entitySearch) {
-	text, _ := in.param("q", "string", "Only entities that have this text in their id, name or description, in a former id, or in a label as KEY=VALUE. Case is ignored. "+
-		"They are followed by those that have each of its words, up to 8. Some words may be in the id of the registry instead.")
-	p.text = strings.ToLower(text)
-	p.words = strings.Fields(p.text)
+	text, _ := in.param("q", "string", "Only entities that match each of up to 8 terms. "+
+		"A word must occur in the id, name, description, a former id or a label, in any case, though some words may be in the id of the registry instead. "+
+		"KEY=VALUE is a whole label, and NAME@VERSION is a word with a whole version that the entity has had.")
+	p.text, p.words = strings.ToLower(text), strings.Fields(text)
 	if after := in.cursor(3); after != nil {
 		p.after = matchKey{rank: rank(in.cursorNumber(after[0])), registryID: after[1], entityID: after[2]}
 	}
@@ -60,24 +62,47 @@ func parseEntitySearch(in *input) (p entitySearch) {
 	return p
 }
 
-func (p *entitySearch) rank(r fsm.Registry, e *fsm.Entity) rank {
-	if whole := rankOf(r, e, p.text); whole != noMatch || len(p.words) < 2 || len(p.words) > maxSearchWords {
-		return whole
-	}
-	best := noMatch
-	for _, word := range p.words {
-		found := rankOf(r, e, word)
-		switch {
-		case found != noMatch:
-			best = min(cmp.Or(best, found), found)
-		case !strings.Contains(strings.ToLower(r.ID()), word):
-			return noMatch
+// match ranks an entity, and returns the version that the search names, if any. The page filters
+// its lists by the same rules; see web/data/search.js.
+func (p *entitySearch) match(r fsm.Registry, e *fsm.Entity) (best rank, version string) {
+	if len(p.words) != 1 && !strings.Contains(p.text, "=") {
+		if whole := rankOf(r, e, p.text); whole != noMatch {
+			return whole, ""
 		}
 	}
-	if best == noMatch {
-		return noMatch
+	for terms, words := 1, p.words; len(words) > 0; terms++ {
+		found, length, named := matchTerm(r, e, words)
+		if terms > maxSearchTerms || found == noMatch && !strings.Contains(strings.ToLower(r.ID()), strings.ToLower(words[0])) {
+			return noMatch, ""
+		}
+		if found != noMatch {
+			best = min(cmp.Or(best, rankWords+found), rankWords+found)
+		}
+		words, version = words[length:], cmp.Or(named, version)
 	}
-	return rankWords + best
+	return best, version
+}
+
+// matchTerm ranks an entity by the first term of a search, and says how many words that has.
+func matchTerm(r fsm.Registry, e *fsm.Entity, words []string) (_ rank, length int, version string) {
+	if key, _, ok := strings.Cut(words[0], "="); ok && key != "" {
+		value, has := e.Labels[key]
+		label := strings.Fields(key + "=" + strings.TrimSpace(value))
+		if has && slices.Equal(label, words[:min(len(label), len(words))]) {
+			return rankDescription, len(label), ""
+		}
+		return noMatch, 1, ""
+	}
+	if name, wanted, ok := wire.SplitRelease(words[0]); ok && wanted != "" {
+		if found := rankOf(r, e, strings.ToLower(name)); found != noMatch {
+			for v := range r.Versions(fsm.VersionFilter{EntityID: e.ID, Version: wanted}) {
+				if strings.TrimPrefix(v.Version, "v") == strings.TrimPrefix(wanted, "v") {
+					return found, 1, v.Version
+				}
+			}
+		}
+	}
+	return rankOf(r, e, strings.ToLower(words[0])), 1, ""
 }
 
 // rankOf says how well an entity matches a text in lower case.
@@ -122,13 +147,14 @@ func (c *call) allEntities(registries []fsm.Registry, p entitySearch) (*response
 			return nil, fmt.Errorf("searching the entities: %w", err)
 		}
 		for e := range r.Entities("") {
-			key := matchKey{rank: p.rank(r, &e), registryID: r.ID(), entityID: e.ID}
+			found, version := p.match(r, &e)
+			key := matchKey{rank: found, registryID: r.ID(), entityID: e.ID}
 			if key.rank == noMatch || len(byRank[key.rank]) > p.limit || key.compare(p.after) <= 0 {
 				continue
 			}
 			byRank[key.rank] = append(byRank[key.rank], match{key, client.EntityMatch{
 				RegistryID: r.ID(), ID: e.ID, DisplayName: e.DisplayName, Type: string(e.Type), CurrentVersion: e.CurrentVersion,
-				Description: e.Description,
+				Description: e.Description, Version: version,
 			}})
 		}
 	}

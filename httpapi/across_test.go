@@ -217,6 +217,14 @@ func TestEntitySearch(t *testing.T) {
 		"/entities?q=ui+c":         "b @acme/ui@1.0.0, c front@1.0.0, c guild/ui/charts@1.0.0, c build@1.0.0",
 		"/entities?q=ui+nothing":   "",
 	})
+	// A version must be whole, and can follow any word.
+	wantPages(h, map[string]string{
+		"/entities?q=@acme/ui@1.0.0": "b @acme/ui@1.0.0",
+		"/entities?q=Manual@v1.0.0":  "a guide@1.0.0",
+		"/entities?q=guide@1.0":      "",
+		"/entities?q=guide@2.0.0":    "",
+		"/entities?q=guide@junk":     "",
+	})
 	var found []string
 	for e, err := range h.clientOf("").AllEntities(t.Context(), client.AllEntitiesOptions{Query: "kit", Limit: 5}) {
 		found = append(found, fmt.Sprint(e.RegistryID, " ", e.DisplayName, " ", err))

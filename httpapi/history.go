@@ -44,13 +44,19 @@ func parsePage(in *input) (p page) {
 	}
 	p.until = in.point("until", "Only transactions up to this point")
 	p.receipts, _ = in.bool("receipts", "Include the payload and hash of each transaction.")
-	p.related, _ = in.bool("related", "Include reverted and previousRequest, which depend on other transactions.")
+	p.related, _ = in.bool("related", "Include reverted, revertedIn, kept and previousRequest, which depend on other transactions.")
 	return p
 }
 
 func (c *call) history(r fsm.Registry, p page) (*response, error) {
 	if err := p.resolveRange(r); err != nil {
 		return nil, err
+	}
+	tail := fmt.Sprintf(`],"revision":%d,"oldestRevision":%d`, r.Revision(), r.OldestRevision())
+	if jumps := p.jumps(r); jumps != nil {
+		list, _ := json.Marshal(jumps) // it has only numbers
+		tail += `,"jumps":` + string(list)
+		c.etagVariant = fmt.Sprint(jumps[len(jumps)-1].Last) // a rollback adds one without a transaction
 	}
 	if c.clientHas(r.Revision()) {
 		return notModified(), nil
@@ -65,13 +71,26 @@ func (c *call) history(r fsm.Registry, p page) (*response, error) {
 			}
 			return t.Revision, event, err
 		},
-		head: `{"events":[`, tail: fmt.Sprintf(`],"revision":%d,"oldestRevision":%d`, r.Revision(), r.OldestRevision()),
+		head: `{"events":[`, tail: tail,
 	}.page(c)
+}
+
+// jumps returns those of the period. Without until, that includes one after the last transaction.
+func (p *page) jumps(r fsm.Registry) (jumps []client.Jump) {
+	until := uint64(noRevision)
+	if p.until != nil {
+		until = p.end
+	}
+	for _, jump := range r.Jumps(p.after, until) {
+		jumps = append(jumps, client.Jump(jump))
+	}
+	return jumps
 }
 
 // addRelated adds to the event of a transaction what only other transactions can tell.
 func addRelated(r fsm.Registry, t *fsm.Transaction, event *client.Event) error {
 	event.Reverted = r.IsReverted(t.Revision)
+	event.RevertedIn, event.Kept = r.RevertOf(t)
 	if t.Kind != fsm.KindPut {
 		return nil
 	}
@@ -236,9 +255,9 @@ func compacted(path string, revision uint64, r fsm.Registry) error {
 	return f
 }
 
-// lost returns the error for a revision that a restore has skipped.
+// lost returns the error for a revision that a restore or a rollback has skipped.
 func lost(code client.Code, path string, revision uint64, r fsm.Registry) error {
-	return failureAt(code, path, fmt.Sprintf("registry %q has no revision %d: it was lost when the cluster was restored", r.ID(), revision))
+	return failureAt(code, path, fmt.Sprintf("registry %q has no revision %d: it was lost when the cluster was restored or rolled back", r.ID(), revision))
 }
 
 func parseReceipt(in *input) string {
@@ -250,7 +269,10 @@ func (c *call) receipt(r fsm.Registry, text string) (*response, error) {
 	if text == "last" {
 		revision, ok = r.Revision(), true
 	}
-	if !ok || revision == 0 || revision > r.Revision() || r.Skipped(revision) {
+	if ok && revision > 0 && r.Skipped(revision) {
+		return nil, lost(client.CodeRevisionNotFound, "revision", revision, r)
+	}
+	if !ok || revision == 0 || revision > r.Revision() {
 		return nil, &failure{
 			code:    client.CodeRevisionNotFound,
 			message: "registry " + strconv.Quote(r.ID()) + " has no revision " + strconv.Quote(text),

@@ -75,15 +75,14 @@ func printHistory(ctx context.Context, r *cli.Remote, o client.HistoryOptions) e
 	ledger := sync.OnceValue(func() map[uint64]client.ReleaseInfo { return releasesByRevision(ctx, r, c, o.EntityID) })
 	shown := 0
 	var widths []int // of the table's columns
-	var last *client.HistoryResponse
-	oldest := uint64(0) // when the first page was read
+	var first, last *client.HistoryResponse
 	for page, err := range c.HistoryPages(ctx, o, r.Freshness()...) {
 		if err != nil {
 			return err
 		}
 		events, p := page.Events, r.NewPage()
-		oldest = cmp.Or(oldest, page.OldestRevision)
-		page.OldestRevision = oldest
+		first = cmp.Or(first, page)
+		page.OldestRevision, page.Jumps = first.OldestRevision, first.Jumps
 		last, page.Events = page, []client.Event{}
 		if r.Format == cli.FormatJSON {
 			err = cli.StreamElements(p, page, events, shown)
@@ -193,6 +192,10 @@ func writeEndOfHistory(p *cli.Page, h *client.HistoryResponse, shown int) {
 	p.Line("%s; the registry is at revision %d", cli.Count(shown, "transaction", "transactions"), h.Revision)
 	if h.OldestRevision > 1 {
 		p.Line("revisions before %d are no longer kept", h.OldestRevision)
+	}
+	for _, jump := range h.Jumps {
+		p.Line("the cluster was restored or rolled back after revision %d; revisions %d to %d are lost or unused",
+			jump.First-1, jump.First, jump.Last)
 	}
 	if h.Next != 0 {
 		p.Line("there are more: --after %d", h.Next)
