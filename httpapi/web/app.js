@@ -4,6 +4,7 @@ import { api, newKey } from './data/api.js'
 import { store } from './data/store.js'
 import { all, choice, clusterTabs } from './parts/choice.js'
 import { el, href, patch, updateTimes } from './parts/dom.js'
+import { mark, unmark } from './parts/marks.js'
 import Access from './views/access.js'
 import { Bump } from './views/bump.js'
 import Edit from './views/edit.js'
@@ -151,6 +152,14 @@ api.askToken = (problem) => new Promise((resolve) => {
   const input = /** @type {HTMLInputElement} */ (find('#token input'))
   find('#token-problem').textContent = problem
   input.value = dialog.returnValue = ''
+  unmark(input)
+  find('#token .main').onclick = (event) => { // Enter clicks it too
+    if (/^\s*[!-~]+\s*$/.test(input.value)) return
+    event.preventDefault()
+    find('#token-problem').textContent = 'Enter only the token. It consists of ASCII characters without spaces.'
+    mark(input)
+    input.focus()
+  }
   dialog.addEventListener('close', () => resolve(dialog.returnValue && input.value.trim()), { once: true })
   dialog.showModal()
 })

@@ -45,10 +45,10 @@ function explainNoLeader(voters) {
 
 /** Returns what is wrong and what to do about it, the most urgent first. */
 export function diagnose() {
-  const { nodes, problem, leaderless } = store
+  const { nodes, problem, isRefused, leaderless } = store
   const problems = []
   if (leaderless) problems.push(explainNoLeader(nodes.filter((node) => node.voter)))
-  else if (problem) problems.push(`${problem.replace(/\.$/, '')}. Retrying.`)
+  else if (problem) problems.push(isRefused ? problem : `${problem.replace(/\.$/, '')}. Retrying.`)
   for (const node of nodes.filter(unhealthy)) {
     if (node.problem) problems.push(`${node.id}: ${node.problem}`)
     else if (leaderless) continue // already explained

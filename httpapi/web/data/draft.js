@@ -38,6 +38,11 @@ export class Draft {
   /** The fields that the user has set to other values than those of base. @type {Partial<Fields>} */
   changes = {}
   /**
+   * The rows of labels that fields cannot hold, because their key is missing or repeated.
+   * @type {string[][]}
+   */
+  strayLabels = []
+  /**
    * The paths of the parts that others have changed since the draft began. The next save is not
    * refused for them again, so the form must show them for as long as the draft exists.
    * @type {string[]}
@@ -91,7 +96,7 @@ export class Draft {
   }
 
   get hasChanges() {
-    return Object.keys(this.changes).length > 0
+    return Object.keys(this.changes).length > 0 || this.strayLabels.length > 0
   }
 
   /** @returns {Fields} */
@@ -99,8 +104,9 @@ export class Draft {
     return { ...this.base, ...this.changes }
   }
 
-  /** @param {Partial<Fields>} fields */
-  change(fields) {
+  /** @param {Partial<Fields>} fields @param {string[][]} [strayLabels] */
+  change(fields, strayLabels = this.strayLabels) {
+    this.strayLabels = strayLabels
     const changes = Object.entries({ ...this.changes, ...fields })
     this.changes = Object.fromEntries(changes.filter(([name, value]) => !same(value, this.base[name])))
     if (this.hasChanges) sessionStorage.setItem(this.#storageKey(), JSON.stringify(this))

@@ -24,46 +24,8 @@ export const types = {
 /** Returns labels in the form KEY=VALUE. @param {Entity['labels']} labels */
 export const labelTexts = (labels = {}) => Object.entries(labels).map(([key, value]) => `${key}=${value}`)
 
-/** @param {Entity} e */
-const searchText = (e) => [e.displayName, e.id, e.formerly, ...labelTexts(e.labels)].join(' ').toLowerCase()
-
-/** @param {string} text */
-const wordsOf = (text) => text.split(/\s+/).filter(Boolean)
-
-/** Returns a test for a label. Like the cluster, it compares whole values, but not the spaces in them. @param {string} label KEY=VALUE */
-function labelTest(label) {
-  const [key] = label.split('=')
-  const wanted = wordsOf(label.slice(key.length + 1)).join(' ')
-  return (/** @type {Entity} */ { labels = {} }) => Object.hasOwn(labels, key) && wordsOf(labels[key]).join(' ') === wanted
-}
-
-/**
- * Returns a test for whether the entity at a position of the index matches all terms of a filter. A term is a label, as in
- * "tesd list --label", or else a word that occurs in the entity's names or labels.
- *
- * A value can have spaces, so "owner=web team" may be one term or two. The longest label that any entity has decides.
- * @param {string} filter @param {Index} index @returns {(position: number) => boolean}
- */
-export function filterTest(filter, { list, names }) {
-  /** @type {((position: number) => boolean)[]} */
-  const tests = []
-  const words = wordsOf(filter)
-  while (words.length > 0) {
-    let length = 1
-    if (words[0].indexOf('=') > 0) {
-      const labelOf = (/** @type {number} */ n) => labelTest(words.slice(0, n).join(' '))
-      length = words.length
-      while (length > 1 && !list.some(labelOf(length))) length--
-      const hasLabel = labelOf(length)
-      tests.push((i) => hasLabel(list[i]))
-    } else {
-      const word = words[0].toLowerCase()
-      tests.push((i) => names[i].includes(word))
-    }
-    words.splice(0, length)
-  }
-  return (i) => tests.every((test) => test(i))
-}
+/** @param {Partial<Entity>} e */
+export const searchText = (e) => [e.displayName, e.id, e.formerly, ...labelTexts(e.labels)].join(' ').toLowerCase()
 
 /** @param {Iterable<Entity>} entities @returns {Index} */
 export function buildIndex(entities) {

@@ -15,9 +15,13 @@ const appendingKinds = ['bump', 'batch', 'progress']
 /** The kinds of transactions that change nothing of an entity but its version. */
 const movingKinds = ['bump', 'batch', 'commit', 'record', 'revert']
 
+/** The ids that a registry can have. The cluster gives any other the code of a missing one. */
+const validId = /^[a-z0-9][\w.-]{0,63}$/i
+
 /** A registry comes to exist with its first entity, so one that is missing is an empty one. @param {unknown} error */
 function emptyIfMissing(error) {
-  if (!(error instanceof APIError && error.code === 'REGISTRY_NOT_FOUND')) throw error
+  const isMissing = error instanceof APIError && error.code === 'REGISTRY_NOT_FOUND'
+  if (!isMissing || (api.registry && !validId.test(api.registry))) throw error
   return { registryId: api.registry, revision: 0, entities: [] }
 }
 

@@ -36,6 +36,8 @@ class Store extends EventTarget {
 
   /** Why the data could not be refreshed, or "". */
   problem = ''
+  /** Whether the cluster has refused the request, so that waiting does not help. */
+  isRefused = false
   /** Whether that problem is a refusal to serve a caller without a token. */
   #wasAnonymous = false
   #checkedAt = 0
@@ -285,6 +287,7 @@ class Store extends EventTarget {
   /** @param {unknown} error */
   #fail(error) {
     this.problem = /** @type {Error} */ (error).message
+    this.isRefused = error instanceof APIError && error.rejected
     this.#wasAnonymous = error instanceof APIError && error.code === 'UNAUTHENTICATED' && !sessionStorage.getItem('token')
   }
 

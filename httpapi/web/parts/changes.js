@@ -29,10 +29,12 @@ function foldRenames(changes, renames) {
 
 /**
  * Returns every version that a write allocated or moved, with its cause.
- * @param {{kind?: string, changes: Change[], allocated?: Change[], reserved?: Change[], renames?: Rename[]}} result @param {Request} request
+ * @param {{kind?: string, changes: Change[], allocated?: Change[], reserved?: Change[],
+ *   renames?: Rename[], kept?: string[]}} result
+ * @param {Request} request
  * @returns {Row[]}
  */
-export function versionsOf({ kind = 'bump', changes, allocated, reserved, renames = [] }, request) {
+export function versionsOf({ kind = 'bump', changes, allocated, reserved, renames = [], kept }, request) {
   const all = allocated ?? reserved ?? foldRenames(changes, renames)
   const current = new Set(changes.map((c) => `${c.entityId} ${c.newVersion}`))
   const moved = new Set(all.map((c) => c.entityId))
@@ -49,6 +51,7 @@ export function versionsOf({ kind = 'bump', changes, allocated, reserved, rename
   const pending = ['reserve', 'join', 'progress', 'abandon'].includes(kind)
   return all.map((c) => {
     const row = { ...c, cause: c.cause ?? implied(c.entityId) }
+    if (kept) return { ...row, note: kept.includes(`${c.entityId}@${c.newVersion}`) ? 'not reverted' : 'withdrawn' }
     if (pending || kind === 'contents' || current.has(`${c.entityId} ${c.newVersion}`)) return row
     if (kind === 'record') return { ...row, note: 'recorded', oldVersion: null } // a record has no base version
     return { ...row, note: 'not current' }

@@ -2,6 +2,7 @@
 
 import { Conflict } from '../data/writer.js'
 import { el, patch } from './dom.js'
+import { whileSaving } from './saving.js'
 
 /**
  * @typedef {object} Question
@@ -29,9 +30,10 @@ export function ask(view, { verb, subject, effect, checkbox, buttons, removes, a
   const button = el('button', { type: 'button', class: removes ? 'main danger' : 'main', onclick: run }, verb)
   const cancel = el('button', { type: 'button', autofocus: true, onclick: () => dialog.close() }, 'Cancel')
   const actions = el('div', { class: 'actions' })
+  const question = el('h2', { id: 'question' }, `${verb} `, subject, '?')
   const dialog = el('dialog', { 'aria-labelledby': 'question', onclose: () => dialog.remove() },
-    el('h2', { id: 'question' }, `${verb} `, subject, '?'), explanation,
-    checkbox && el('label', { class: 'check' }, box, checkbox.label), problem, actions)
+    question, explanation,
+    el('fieldset', {}, checkbox && el('label', { class: 'check' }, box, checkbox.label), problem, actions))
 
   function render() {
     button.disabled = Boolean(checkbox?.required) && !box.checked
@@ -39,19 +41,11 @@ export function ask(view, { verb, subject, effect, checkbox, buttons, removes, a
     patch(actions, button, buttons?.(box.checked), cancel)
   }
 
-  /** @param {boolean} isBusy */
-  function setBusy(isBusy) {
-    button.ariaDisabled = isBusy ? 'true' : null
-    // A write that is under way cannot be changed or taken back, and the user must see its result.
-    box.disabled = cancel.disabled = isBusy
-    dialog.setAttribute('closedby', isBusy ? 'none' : 'closerequest')
-  }
-
   async function run() {
-    if (button.ariaDisabled) return
-    setBusy(true)
+    const save = { subject: el('q', {}, question.textContent.slice(0, -1)), isInDoubt: () => writer.doubt }
+    dialog.setAttribute('closedby', 'none') // Escape must not look as if it had stopped the write
     try {
-      await act(box.checked)
+      await whileSaving(actions, save, () => act(box.checked))
       dialog.close()
       view.closest('main')?.focus({ preventScroll: true }) // the dialog's opener disappears
     } catch (error) {
@@ -60,7 +54,7 @@ export function ask(view, { verb, subject, effect, checkbox, buttons, removes, a
         return onConflict()
       }
       patch(problem, /** @type {Error} */ (error).message, ' ', writer.doubt)
-      setBusy(false)
+      dialog.removeAttribute('closedby')
     }
   }
 

@@ -11,7 +11,7 @@ import { mark, unmark } from './marks.js'
 
 /** The field that an error or a finding without a path is about, by its code. @type {Record<string, string>} */
 const fieldOfCode = {
-  ENTITY_EXISTS: 'id', FORMER_ID_IN_USE: 'id', BAD_VERSION: 'currentVersion', VERSION_TAKEN: 'currentVersion', MIXED_SCHEMES: 'group',
+  ENTITY_EXISTS: 'id', FORMER_ID_IN_USE: 'id', BAD_VERSION: 'currentVersion', VERSION_TAKEN: 'currentVersion',
   MISSING_PARENT: 'parentVersionId', CYCLE: 'parentVersionId', BAD_DEPENDENCY: 'dependsOn',
 }
 
@@ -46,7 +46,7 @@ export class EntityForm extends HTMLElement {
   #onChange
   /** The controls whose value is that of their field. */
   #texts = {
-    id: textInput({ required: true, maxlength: 256 }),
+    id: textInput({ required: true }),
     currentVersion: textInput({ required: true }),
     displayName: el('input', { autocomplete: 'off', placeholder: 'Optional' }),
     description: el('textarea', { rows: 2, placeholder: 'Optional' }),
@@ -62,7 +62,7 @@ export class EntityForm extends HTMLElement {
   #linkedLabel = el('label', { class: 'check' }, this.#linked, labels.updateStrategy)
   #dependencies = el('ul', { class: 'dependencies', oninput: () => this.#changeDependencies() })
   #add = el('button', { type: 'button', class: 'more', onclick: () => this.#addDependency('', 'patch').focus() }, 'Add a dependency')
-  #labelRows = new LabelRows((edited) => this.#onChange({ labels: edited }))
+  #labelRows = new LabelRows((edited, strays) => this.#onChange({ labels: edited }, strays))
   #ids = el('datalist', { id: 'ids' })
   /** What is wrong with each list. */
   #listErrors = { labels: el('p', { id: 'labels-error', class: 'bad' }), dependsOn: el('p', { id: 'dependsOn-error', class: 'bad' }) }
@@ -70,7 +70,10 @@ export class EntityForm extends HTMLElement {
     this.#field('id', 'Commands refer to the entity by its id, such as shop or shop/api. To change it later, use tesd rename.'),
     this.#field('currentVersion', 'The last version that you used, or 0.0.0. The entity can never go below it.'))
 
-  /** @param {(fields: Partial<Fields>) => void} onChange gets the fields that the user has edited */
+  /**
+   * @param {(fields: Partial<Fields>, strayLabels?: string[][]) => void} onChange gets the fields
+   *   that the user has edited
+   */
   constructor(onChange) {
     super()
     this.#onChange = onChange
@@ -91,15 +94,15 @@ export class EntityForm extends HTMLElement {
     for (const type of ['input', 'focusin']) this.addEventListener(type, ({ target }) => this.#update(/** @type {HTMLInputElement} */ (target)))
   }
 
-  /** Sets all controls. @param {Fields} fields @param {boolean} isNew */
-  fill(fields, isNew) {
+  /** Sets all controls. @param {import('../data/draft.js').Draft} draft */
+  fill({ fields, isNew, strayLabels }) {
     this.clearErrors()
     for (const [name, control] of Object.entries(this.#texts)) control.value = fields[name] ?? ''
     this.#onlyNew.hidden = this.#texts.id.disabled = this.#texts.currentVersion.disabled = !isNew
     this.#listed.checked = fields.displayInUi
     this.#linked.checked = fields.updateStrategy === 'linked-to-parent'
     this.#linkedLabel.hidden = !fields.parentVersionId
-    this.#labelRows.fill(fields.labels)
+    this.#labelRows.fill(fields.labels, strayLabels)
     this.#dependencies.replaceChildren()
     for (const { id, from } of fields.dependsOn) this.#addDependency(id, from)
   }

@@ -14,17 +14,21 @@ export class LabelRows extends HTMLElement {
   #rows = el('ul', { oninput: () => this.#change() })
   #add = el('button', { type: 'button', class: 'more', onclick: () => this.#addRow('', '').focus() }, 'Add a label')
 
-  /** @param {(labels: Record<string, string>) => void} onChange gets all labels after each edit */
+  /**
+   * @param {(labels: Record<string, string>, strays: string[][]) => void} onChange gets all rows
+   *   after each edit. strays are those whose key is missing or repeated.
+   */
   constructor(onChange) {
     super()
     this.#onChange = onChange
     this.append(this.#rows, this.#add)
   }
 
-  /** @param {Record<string, string>} labels */
-  fill(labels = {}) {
+  /** @param {Record<string, string>} labels @param {string[][]} strays */
+  fill(labels, strays) {
     this.#rows.replaceChildren()
-    for (const [key, value] of Object.entries(labels)) this.#addRow(key, value)
+    for (const [key, value] of [...Object.entries(labels), ...strays]) this.#addRow(key, value)
+    this.#check()
   }
 
   /** Returns the input of a label's value, or without a key the inputs of all invalid keys. @param {string} key */
@@ -53,8 +57,14 @@ export class LabelRows extends HTMLElement {
     return keyInput
   }
 
-  /** Reports the labels. A row that would be lost keeps the form from being submitted; the cluster checks everything else. */
   #change() {
+    const { labels, strays } = this.#check()
+    this.#onChange(labels, strays)
+  }
+
+  /** Reads the rows. A stray one blocks the form; the cluster checks everything else. */
+  #check() {
+    const strays = []
     /** @type {Map<string, string>} */
     const labels = new Map()
     for (const row of this.#rows.children) {
@@ -66,8 +76,9 @@ export class LabelRows extends HTMLElement {
       if (labels.has(key)) keyInput.setCustomValidity('Another label already has this key.')
       else if (key) labels.set(key, value)
       else if (value) keyInput.setCustomValidity('Enter a key, such as owner.')
+      if (keyInput.validity.customError) strays.push([key, value])
     }
-    this.#onChange(sortedLabels(labels))
+    return { labels: sortedLabels(labels), strays }
   }
 }
 customElements.define('tes-label-rows', LabelRows)

@@ -24,7 +24,7 @@ function open(token) {
   if (token.type === 'link_open') return externalLink(token.attrGet('href'))
   if (token.type === 'heading_open') return el('h3') // below the title of the view, whatever the level
   const tag = containers.find((name) => name === token.tag)
-  return tag && !token.hidden ? el(tag, { start: token.attrGet('start') ?? undefined }) : el('span')
+  return tag && !token.hidden ? el(tag, { start: token.attrGet('start') ?? undefined, tabindex: tag === 'table' && 0 }) : el('span')
 }
 
 /** Returns the content of a token that neither opens nor closes an element. @param {Token} token @returns {Node[]} */

@@ -2,7 +2,7 @@
 
 import { store } from '../data/store.js'
 import { columns, count, el, entityLink, tag } from './dom.js'
-import { summaryOf, versionHref } from './releases.js'
+import { stateTag, summaryOf, versionHref } from './releases.js'
 
 /** @typedef {import('../data/products.js').PinChange} PinChange */
 /** @typedef {import('../data/products.js').VersionComparison} VersionComparison */
@@ -52,7 +52,7 @@ function row({ entityId, oldEntityId, via, oldVersion, newVersion, releases = []
     el('td', {}, oldVersion ? versionLink(oldEntityId ?? entityId, oldVersion) : origins.length === 0 && tag('added'),
       oldVersion && newVersion ? ' → ' : ' ',
       newVersion ? versionLink(entityId, newVersion) : tag('removed'),
-      releases[0]?.state === 'reverted' && ' (reverted)',
+      releases[0]?.state === 'reverted' && [' ', stateTag(releases[0])],
       origins.map(movedFrom)),
     el('td', { class: 'reason' },
       missing.map((r) => el('p', { class: 'warn' }, 'May no longer include ', note(r))),

@@ -7,10 +7,14 @@ import { byCause, changeList, versionsOf } from './changes.js'
 import { copyButtons } from './command.js'
 import { count, el, entities, href, patch } from './dom.js'
 import { explainRefusal } from './refusals.js'
+import { whileSaving } from './saving.js'
 
 /** @typedef {import('../data/entities.js').Change} Change */
 /** @typedef {{revision: number, changes: Change[], allocated?: Change[], warning?: string}} Plan */
-/** @typedef {import('./command.js').Write & {entities: string[]}} Write with the entities for which it needs rights */
+/**
+ * @typedef {import('./command.js').Write & {entities: string[], subject: string}} Write with the
+ *   entities for which it needs rights, and what it bumps or reverts
+ */
 
 /**
  * An Attempt ties a plan to the request that produced it. Editing the form starts a new one.
@@ -80,11 +84,13 @@ export class Preview extends HTMLElement {
   #shown
   /** The entities from which that plan got its causes. They can lag behind a dry run. @type {typeof store.index | undefined} */
   #shownIndex
-  /** The result of the last write. It is reported even if the form was edited meanwhile. */
+  /** The result of the last write. */
   #result = el('p', { role: 'status' })
   #doubt = el('p', { class: 'bad', 'aria-live': 'polite' })
   #summary = el('p', { 'aria-live': 'polite' })
   #message = el('p', { 'aria-live': 'polite' })
+  /** Repeats a problem below its control, because a narrow window hides the preview. */
+  #echo = el('small', { class: 'echo', 'aria-hidden': 'true' })
   #actions = el('div', { class: 'actions' })
   #tree = changeList('Preview')
   #revision = 0
@@ -92,7 +98,10 @@ export class Preview extends HTMLElement {
   /** The attempts that have failed since the last successful write. @type {Set<Attempt>} */
   #failed = new Set()
 
-  /** @param {'Bump' | 'Revert'} verb @param {Record<string, HTMLElement>} controls of the form; see explainRefusal */
+  /**
+   * @param {'Bump' | 'Revert'} verb
+   * @param {import('./refusals.js').Controls} controls of the form; see explainRefusal
+   */
   constructor(verb, controls) {
     super()
     this.#controls = controls
@@ -154,6 +163,9 @@ export class Preview extends HTMLElement {
     this.#shownIndex = store.index
     patch(this.#doubt, [...this.#failed].some((other) => other !== attempt && other.unconfirmed) && earlierDoubt)
     const problem = explainRefusal(attempt?.problem ?? attempt?.refusal, this.#controls)
+    const marked = Object.values(this.#controls).flat().find((control) => control.hasAttribute('aria-invalid'))
+    patch(this.#echo, marked && problem)
+    marked?.closest('label, .field')?.append(this.#echo)
     patch(this.#message, attempt?.state === 'previewing' && 'Previewing…', attempt?.problem && el('span', { class: 'bad' }, problem),
       plan?.warning && el('span', { class: 'warn' }, `Warning: ${plan.warning}.`))
     patch(this.#actions, attempt && attempt.state !== 'previewing' && this.#buttons(attempt))
@@ -174,7 +186,7 @@ export class Preview extends HTMLElement {
     const expected = !write.body.from && plan.changes.find((c) => c.entityId === write.body.entityId)?.oldVersion
     return [
       store.mayBump(write.entities)
-        ? el('button', { type: 'button', class: 'main', 'aria-disabled': String(state === 'sending'), onclick: onSingleClick(() => this.#send(attempt)) },
+        ? el('button', { type: 'button', class: 'main', onclick: onSingleClick(() => this.#send(attempt)) },
           `${this.#verb} ${entities((plan.allocated ?? plan.changes).length)}`)
         : store.access && el('p', { class: 'quiet' }, 'Preview only: you do not have permission to make this change.'),
       copyButtons({ ...write, flags: { ...write.flags, 'expected-version': expected ?? undefined } }, api.ifMatch(plan.revision)),
@@ -186,9 +198,11 @@ export class Preview extends HTMLElement {
     if (attempt !== this.#attempt || attempt.state !== 'ready' || !attempt.plan) return
     Object.assign(attempt, { state: 'sending', refusal: undefined })
     this.#render()
+    const { plan, write } = attempt
+    const save = { subject: [`The ${this.#verb.toLowerCase()} of `, el('bdi', {}, write.subject)], isInDoubt: () => attempt.unconfirmed }
     try {
-      const done = await this.#commit(attempt, attempt.plan)
-      const [first] = rowsOf(done, attempt.write).map((node) => node.row)
+      const done = await whileSaving(this, save, () => this.#commit(attempt, plan))
+      const [first] = rowsOf(done, write).map((node) => node.row)
       const hotfix = this.#verb === 'Bump' ? `${first?.newVersion} is released` : 'keeps its current version'
       patch(this.#result, first && ['Done: ', el('bdi', {}, first.displayName), first.note ? ` ${hotfix}. ` : ` is at ${first.newVersion}. `],
         `This is revision ${done.revision}.`)

@@ -4,7 +4,7 @@ import { api, APIError } from '../data/api.js'
 import { renamesIn } from '../data/renames.js'
 import { verify } from '../data/verify.js'
 import { parts } from './changes.js'
-import { el } from './dom.js'
+import { el, tag } from './dom.js'
 import { statusOf } from './progress.js'
 
 /** @typedef {import('../data/entities.js').Change} Change */
@@ -22,13 +22,19 @@ import { statusOf } from './progress.js'
  * @property {Change[]} [reserved]
  * @property {import('../data/renames.js').Rename[]} [renames]
  * @property {string} problem why it is not verified, or ""
- * @property {boolean} [reverted] like previousRequest, it is known only for a transaction from the history
+ * @property {boolean} [reverted] like the next three, it is known only for a transaction from
+ *   the history
+ * @property {number} [revertedIn] the revision of that revert
+ * @property {string[]} [kept] the versions that the revert has skipped, as ID@VERSION
  * @property {string} [previousRequest] of the put that this one has replaced
  * @property {string} [state] of the reservation, if the transaction opened or abandoned one
  * @property {string} [status] of the same; see statusOf
  */
 
-/** @typedef {Pick<Transaction, 'reverted' | 'previousRequest'>} Related what only other transactions can tell about one */
+/** @typedef {Pick<Transaction, 'reverted' | 'revertedIn' | 'kept' | 'previousRequest'>} Related */
+
+/** Picks what only other transactions can tell about one. @param {Related} t @returns {Related} */
+export const relatedOf = ({ reverted, revertedIn, kept, previousRequest }) => ({ reverted, revertedIn, kept, previousRequest })
 
 /** @type {Record<string, string>} */
 const titles = {
@@ -55,6 +61,9 @@ export function titleOf(t) {
 /** Returns the distinct reasons or refs of a transaction. @param {Transaction} t @param {'reason' | 'ref'} name @returns {string[]} */
 export const valuesOf = (t, name) => [...new Set(parts(t.request).map((part) => part[name]).filter(Boolean))]
 
+/** Says whether a transaction is reverted. @param {Transaction} t */
+export const revertedTag = ({ reverted, kept }) => reverted && tag(kept ? 'partly reverted' : 'reverted')
+
 /** Shows the result of verifying a transaction. @param {Transaction} t */
 export const proof = ({ problem }) => (problem
   ? el('small', { class: !problem.startsWith('not verified') && 'bad' }, problem)
@@ -68,7 +77,7 @@ function expired(error) {
 /** @param {(import('../data/verify.js').Receipt & Related)[]} receipts @returns {Promise<Transaction[]>} */
 async function parse(receipts) {
   const problems = receipts.length > 0 ? await verify(receipts) : []
-  return receipts.map(({ payload, reverted, previousRequest }, i) => ({ ...JSON.parse(payload), reverted, previousRequest, problem: problems[i] }))
+  return receipts.map((receipt, i) => ({ ...JSON.parse(receipt.payload), ...relatedOf(receipt), problem: problems[i] }))
 }
 
 /** Parses receipts and completes each with its renames and its reservation. @param {import('../data/verify.js').Receipt[]} receipts */
@@ -98,8 +107,19 @@ export const reservationOf = (t) => (t.kind === 'reserve' ? t.revision : t.reque
 
 /** @param {number} revision @returns {Promise<Related>} */
 export async function readRelated(revision) {
-  const { events: [{ reverted, previousRequest }] } = await api.get('history', { after: revision - 1, limit: 1, related: true })
-  return { reverted, previousRequest }
+  const { events: [event] } = await api.get('history', { after: revision - 1, limit: 1, related: true })
+  return relatedOf(event)
+}
+
+/**
+ * Returns the revert of a transaction, if the history still has both.
+ * @param {number} revision @returns {Promise<Transaction | undefined>}
+ */
+export async function readRevert(revision) {
+  const { revertedIn } = await readRelated(revision).catch(expired) ?? {}
+  if (!revertedIn) return undefined
+  const [revert] = await parse([await api.get(`receipts/${revertedIn}`)])
+  return revert
 }
 
 /**
@@ -119,8 +139,14 @@ export async function readNamed(revision, t) {
 export const pageSize = 100
 
 /**
+ * @typedef {{first: number, last: number}} Jump the revisions that a restore or a rollback has
+ *   skipped
+ */
+
+/**
  * @typedef {object} HistoryPage
  * @property {Transaction[]} transactions
+ * @property {Jump[]} jumps
  * @property {number} revision of the registry when the oldest part of the page was read
  * @property {number} oldestRevision that the registry kept at that time
  */
@@ -132,23 +158,23 @@ export const pageSize = 100
 export async function readHistory(filter) {
   const read = (/** @type {number | undefined} */ after) => api.get('history', { ...filter, after, receipts: true, related: true, last: pageSize })
   let response = await read(filter.after)
-  const { events: receipts, revision, oldestRevision } = response
+  const { events: receipts, jumps = [], revision, oldestRevision } = response
   while (response.next && receipts.length < pageSize) { // a response ends early if it gets too large
     response = await read(response.next)
     receipts.push(...response.events)
   }
-  return { transactions: (await transactionsOf(receipts)).reverse(), revision, oldestRevision }
+  return { transactions: (await transactionsOf(receipts)).reverse(), jumps, revision, oldestRevision }
 }
 
 /**
  * Brings a page up to date by reading only the transactions that are new. If history-keep has dropped some of the earlier
- * ones, it reads the whole page again.
+ * ones, or the page has a jump, it reads the whole page again.
  * @param {HistoryPage} earlier @param {Record<string, any>} filter @returns {Promise<HistoryPage>}
  */
 export async function extendHistory(earlier, filter) {
   const known = earlier.transactions
-  if (known.length === 0) return readHistory(filter)
+  if (known.length === 0 || earlier.jumps.length > 0) return readHistory(filter)
   const added = await readHistory({ ...filter, after: known[0].revision }).catch(expired)
-  if (!added || added.oldestRevision > known[known.length - 1].revision) return readHistory(filter)
+  if (!added || added.jumps.length > 0 || added.oldestRevision > known[known.length - 1].revision) return readHistory(filter)
   return { ...earlier, transactions: [...added.transactions, ...known].slice(0, pageSize) }
 }

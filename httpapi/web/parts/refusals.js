@@ -11,6 +11,7 @@ const wording = [
   [/: for a new number, make a new request .*/, '.'],
   [/: use that id, or rename the entity back .*/, '. Choose another id, or edit that entity.'],
   [/; give a value or leave it out/, '; enter a value'], // the page leaves out what is optional
+  [/; in a URL, write \+ as %2B/, ''], // the page does that
   [/; give all members the same scheme in one apply/, '. Choose another group. To change the scheme of a group, first take its other members out'],
 ]
 
@@ -24,17 +25,32 @@ function nameOf(control) {
 }
 
 /**
+ * The controls of a form, by the path that an error has for each, or by an error's code. A list
+ * stands for the first of its controls that the user has filled in, or else for the last.
+ * @typedef {Record<string, HTMLElement | HTMLElement[]>} Controls
+ */
+
+/**
+ * Returns the visible control that an entry of Controls stands for.
+ * @param {Controls[string]} [entry]
+ */
+function pick(entry = []) {
+  const visible = [entry].flat().filter((control) => !control.closest('[hidden]'))
+  return visible.find((control) => control instanceof HTMLInputElement && control.value) ?? visible.at(-1)
+}
+
+/**
  * Marks the controls that an error is about, and returns its message with their names.
  * @param {Error | undefined} error none removes the marks
- * @param {Record<string, HTMLElement>} controls by the path that an error has for each, or by an error's code
+ * @param {Controls} controls
  */
 export function explainRefusal(error, controls) {
-  for (const control of Object.values(controls)) unmark(control)
+  for (const control of Object.values(controls).flat()) unmark(control)
   if (!(error instanceof APIError)) return error?.message ?? ''
   const findings = error.findings.filter(({ about }) => Object.hasOwn(controls, about))
   if (findings.length === 0) findings.push({ about: error.code, text: error.message })
   return findings.map(({ about, text }) => {
-    const control = controls[about]?.closest('[hidden]') ? undefined : controls[about]
+    const control = pick(controls[about])
     if (control) mark(control)
     const message = reword(text)
     const name = control && nameOf(control)

@@ -20,6 +20,15 @@ export const versionHref = ({ registryId: registry = api.registry, entityId, ver
 /** Returns a link to a version, with the name of its entity. @param {import('../data/products.js').Pin} pin */
 export const pinLink = (pin) => el('a', { class: 'link', href: versionHref(pin) }, el('bdi', {}, store.name(pin.entityId)), ` ${pin.version}`)
 
+/**
+ * Names the state of a version, unless it is released. A transaction is reverted, and its versions
+ * are then withdrawn.
+ * @param {{state: string}} r
+ */
+export function stateTag({ state }) {
+  return state === 'reverted' ? tag('withdrawn', 'warn') : tag(state !== 'released' && state)
+}
+
 /** Says that an entity has another id now. @param {string} id the latest one */
 export const renameNotice = (id) => el('p', { class: 'notice' }, 'This entity was renamed to ',
   el('a', { class: 'link', href: href('entity', { entity: id }) }, id), '.')
@@ -40,7 +49,7 @@ export function releaseCells(r, id = r.entityId) {
   const time = r.releaseTimestamp && utc(r.releaseTimestamp)
   return [
     el('td', { class: 'version' }, el('a', { href: versionHref(r), class: 'link' }, r.version),
-      tag(!released && r.state), r.corrected && el('small', {}, 'contents corrected'), r.entityId !== id && el('small', {}, `as ${r.entityId}`)),
+      stateTag(r), r.corrected && el('small', {}, 'contents corrected'), r.entityId !== id && el('small', {}, `as ${r.entityId}`)),
     el('td', { class: 'date', title: time }, time?.slice(0, 10)),
     el('td', { class: 'ref' }, commitLink(r) || refLink(r.ref)),
     el('td', { class: 'reason' }, summaryOf(r)),

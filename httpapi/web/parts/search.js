@@ -1,10 +1,14 @@
 // The search box in the header. It finds entities in all registries that the token may read.
 
 import { api, queryString } from '../data/api.js'
+import { wholeValueHint } from '../data/search.js'
 import { store } from '../data/store.js'
 import { el, href, patch } from './dom.js'
 
-/** @typedef {{registryId: string, id: string, displayName: string, currentVersion: string}} Match */
+/**
+ * @typedef {{registryId: string, id: string, displayName: string, currentVersion: string,
+ *   version?: string}} Match
+ */
 /** @typedef {{matches: Match[], note: string, next?: string}} Found */
 
 const pageSize = 12
@@ -15,11 +19,18 @@ const typingPause = 80 // milliseconds
 async function search(text, earlier = { matches: [], note: '' }) {
   try {
     const { entities, next } = await api.json('/entities' + queryString({ q: text, limit: pageSize, after: earlier.next }))
-    const matches = [...earlier.matches, ...entities]
-    return { matches, next, note: matches.length === 0 ? 'No entity matches in any registry that you can read.' : '' }
+    return { matches: [...earlier.matches, ...entities], next, note: '' }
   } catch (error) {
     return { ...earlier, note: /** @type {Error} */ (error).message }
   }
+}
+
+/** Links to an entity, or to the version that the search has named. @param {Match} match */
+function matchLink({ registryId: registry, id, displayName, currentVersion, version }) {
+  return el('a', { href: href(version ? 'version' : 'entity', { registry, entity: id, version }) },
+    el('bdi', {}, displayName),
+    el('span', { class: 'version' }, version ?? currentVersion),
+    el('small', {}, id !== displayName && `${id} `, `in the registry ${registry}`))
 }
 
 class Search extends HTMLElement {
@@ -33,10 +44,15 @@ class Search extends HTMLElement {
   #active = 0
   /** Resolves when the options belong to the text. */
   #searched = Promise.resolve()
+  /** Where in the view the focus came from, if it did. @type {HTMLElement | undefined} */
+  #origin
 
   connectedCallback() {
     this.append(this.#input, el('kbd', { 'aria-hidden': 'true' }, '/'), this.#popup)
     this.#input.oninput = this.#input.onfocus = () => { this.#searched = this.#search() }
+    this.#input.addEventListener('focus', ({ relatedTarget }) => {
+      this.#origin = relatedTarget instanceof HTMLElement && relatedTarget.closest('main') ? relatedTarget : undefined
+    })
     this.#input.onblur = () => this.#show(false)
     this.#input.onkeydown = (event) => this.#key(event)
     this.#popup.onmousedown = (event) => event.preventDefault() // which would close the popup before the click
@@ -78,15 +94,15 @@ class Search extends HTMLElement {
     const showMore = () => { this.#searched = this.#showMore(text, found) }
     const registries = store.registries.filter((r) => text && r.registryId.toLowerCase().includes(text.toLowerCase())).slice(0, maxRegistries)
     const options = [
-      ...matches.map(({ registryId, id, displayName, currentVersion }) => el('a', { href: href('entity', { registry: registryId, entity: id }) },
-        el('bdi', {}, displayName), el('span', { class: 'version' }, currentVersion), el('small', {}, id !== displayName && `${id} `, `in the registry ${registryId}`))),
+      ...matches.map(matchLink),
       ...next ? [el('div', { class: 'link', onclick: showMore }, 'Show more matches')] : [],
       ...registries.map(({ registryId }) => el('a', { href: href('registry', { registry: registryId }) },
         el('bdi', {}, registryId), el('small', {}, 'Registry'))),
     ]
     options.forEach((option, i) => Object.assign(option, { id: `match-${i}`, role: 'option', tabIndex: -1 }))
     patch(this.#options, options)
-    patch(this.#note, note)
+    const isEmpty = text !== '' && options.length === 0
+    patch(this.#note, note || (isEmpty && ['No entity matches in any registry that you can read. ', wholeValueHint(text)]))
     this.#options.hidden = options.length === 0
     this.#activate(active)
   }
@@ -106,9 +122,11 @@ class Search extends HTMLElement {
     this.#input.setAttribute('aria-expanded', String(open))
   }
 
+  /** Ends the search, and returns the focus to the view. */
   #leave() {
     this.#input.value = ''
-    this.#input.blur()
+    const heir = this.#origin?.checkVisibility() ? this.#origin : document.querySelector('main')
+    heir?.focus({ preventScroll: true })
     setTimeout(() => this.#text || this.#render('', { matches: [], note: '' })) // after the link has been followed
   }
 

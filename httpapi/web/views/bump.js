@@ -41,6 +41,7 @@ export class Bump extends View {
   #entities = el('datalist', { id: 'entities' })
   #lines = el('datalist', { id: 'lines' })
   #preids = el('datalist', { id: 'preids' })
+  #entity = this.input('entity', { list: 'entities', placeholder: 'Name or id' })
   #about = el('small')
   #scopes = el('div', { class: 'choice', role: 'group', 'aria-label': 'Scope' })
   #inputs = {
@@ -52,26 +53,27 @@ export class Bump extends View {
   #preid = field('Pre-release identifier', this.#inputs.preid, this.#preids)
   #from = field('Hotfix from', this.#inputs.from, this.#lines)
   // These two are not in the URL, so that a link cannot put words into somebody's receipt.
-  #reason = el('input', { id: 'reason', maxlength: 1000, placeholder: 'Optional', oninput: () => this.render() })
-  #ref = el('input', { id: 'ref', maxlength: 256, placeholder: 'Optional: a commit or digest', oninput: () => this.render() })
+  #reason = el('input', { id: 'reason', placeholder: 'Optional', oninput: () => this.render() })
+  #ref = el('input', { id: 'ref', placeholder: 'Optional: a commit or digest', oninput: () => this.render() })
   #hint = el('p', { class: 'hint' })
   #productNotice = el('p', { class: 'notice warn', hidden: true },
     'The current version has contents, but a version created with this form will have none. To include them, use ', el('code', {}, 'tesd bump --contents'), '.')
   #preview = new Preview('Bump', {
     ...this.#inputs, scope: this.#scopes, reason: this.#reason, ref: this.#ref,
-    LINE_NOT_FOUND: this.#inputs.from, NOT_A_PRERELEASE: this.#scopes, VERSION_TAKEN: this.#inputs.version,
+    LINE_NOT_FOUND: this.#inputs.from, NOT_A_PRERELEASE: this.#scopes,
+    VERSION_TAKEN: [this.#inputs.version, this.#inputs.from, this.#inputs.preid, this.#scopes],
   })
 
   constructor() {
     super()
-    this.append(
+    this.append(el('fieldset', {},
       el('h2', {}, 'Bump'),
       el('div', { class: 'form' },
         el('p', { class: 'quiet' }, 'This form previews the bump. Nothing changes until you confirm it.'),
-        field('Entity', this.input('entity', { list: 'entities', placeholder: 'Name or id' }), this.#entities, this.#about),
+        field('Entity', this.#entity, this.#entities, this.#about),
         el('div', { class: 'field' }, 'Scope', this.#scopes), this.#version, this.#preid, this.#from,
         field('Reason', this.#reason), field('Ref', this.#ref)),
-      el('section', { 'aria-label': 'Preview' }, this.status, this.#productNotice, this.#hint, this.#preview))
+      el('section', { 'aria-label': 'Preview' }, this.status, this.#productNotice, this.#hint, this.#preview)))
     this.#preview.addEventListener('done', () => {
       this.#reason.value = this.#ref.value = ''
       this.render()
@@ -129,9 +131,25 @@ export class Bump extends View {
   /** Says what the form still needs, or returns "". @param {Entity[]} matches @param {string} scope */
   #missing(matches, scope) {
     if (!this.query.entity) return 'Choose an entity to preview its bump.'
-    if (matches.length === 0) return store.complete ? 'No entity has this name or id.' : 'Loading…'
+    if (matches.length === 0) return this.#whyUnknown(this.query.entity)
     if (matches.length > 1) return `Several entities have this name. Enter an id: ${matches.slice(0, 10).map((e) => e.id).join(', ')}`
     return scope === 'exact' && !this.query.version ? 'Enter the version.' : ''
+  }
+
+  /**
+   * Explains an id that no entity has, and offers the current one for a former id.
+   * @param {string} id
+   */
+  #whyUnknown(id) {
+    const latest = store.latestId(id)
+    if (!latest) return 'Loading…'
+    if (latest === id) return 'No entity has this name or id.'
+    const use = () => {
+      this.#entity.value = latest
+      this.#entity.focus()
+      this.set({ entity: latest })
+    }
+    return [`"${id}" is a former id; it is now "${latest}". `, el('button', { type: 'button', class: 'more', onclick: use }, 'Use that id')]
   }
 
   /** Builds the request from the visible fields. @param {Entity} entity @param {string} scope */
@@ -144,7 +162,7 @@ export class Bump extends View {
       ref: this.#ref.value.trim() || undefined,
     }
     const body = { entityId: id, ...(version ? { version } : { scope }), ...flags }
-    return { route: 'bump', body, args: ['bump', version || scope, id], flags, entities: [id] }
+    return { route: 'bump', body, args: ['bump', version || scope, id], flags, entities: [id], subject: id }
   }
 }
 customElements.define('tes-bump', Bump)

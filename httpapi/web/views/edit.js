@@ -10,24 +10,24 @@ import { partName, partValue } from '../parts/definition.js'
 import { el, href, patch } from '../parts/dom.js'
 import { EntityForm } from '../parts/entity-form.js'
 import { reword } from '../parts/refusals.js'
+import { whileSaving } from '../parts/saving.js'
 import { View } from '../parts/view.js'
 
 /** @extends {View<Draft>} */
 export default class Edit extends View {
   #title = el('div', { class: 'title' })
-  #fields = new EntityForm((fields) => {
-    this.data?.change(fields)
+  #fields = new EntityForm((fields, strayLabels) => {
+    this.data?.change(fields, strayLabels)
     this.render()
   })
   #restored = el('p', { class: 'notice' }, 'Your unsaved changes were restored. Cancel discards them.')
   #problem = el('div', { class: 'problem', role: 'alert', tabindex: -1 })
   #actions = el('div', { class: 'actions' })
   #form = el('form', { hidden: true, onsubmit: (/** @type {Event} */ event) => this.#submit(event) },
-    this.#restored, this.#fields, this.#problem, this.#actions)
+    el('fieldset', {}, this.#restored, this.#fields, this.#problem, this.#actions))
   #refusal = el('p', { class: 'empty' })
   /** The draft that the form was filled from. @type {Draft | undefined} */
   #filled
-  #saving = false
   /** The errors of the last write that no field shows. @type {string[]} */
   #errors = []
   /** Whether the last write was a deletion that met a conflict. */
@@ -58,13 +58,12 @@ export default class Edit extends View {
     patch(this.#title, el('h2', {}, id ? ['Edit ', el('bdi', {}, name)] : 'New entity'), latestId !== name && el('small', {}, latestId))
     patch(this.#refusal, store.access && !allowed && `You do not have permission to ${id ? 'change this entity' : 'create entities here'}.`)
     this.#form.hidden = !draft || !allowed
-    this.#fields.inert = this.#saving // what is typed now would not be saved
     if (!draft) return
     if (draft.id !== (id ?? '') && this.isCurrent) return this.set({ entity: draft.id }, { keepData: true }) // it was renamed
     const isOpening = draft !== this.#filled && !this.#form.hidden
     if (isOpening) {
       this.#filled = draft
-      this.#fields.fill(draft.fields, draft.isNew)
+      this.#fields.fill(draft)
       this.#restored.hidden = !draft.hasChanges
       this.#clearErrors()
     }
@@ -76,7 +75,7 @@ export default class Edit extends View {
       leaveFor(id ?? this.query.parent)
     }
     patch(this.#actions,
-      el('button', { class: 'main', 'aria-disabled': String(this.#saving), onclick: ignoreDoubleClick }, draft.isNew ? 'Create' : 'Save'),
+      el('button', { class: 'main', onclick: ignoreDoubleClick }, draft.isNew ? 'Create' : 'Save'),
       el('button', { type: 'button', onclick: cancel }, 'Cancel'),
       !draft.isNew && el('button', { type: 'button', class: 'danger', onclick: () => this.#confirmDeletion(draft) }, 'Delete…'))
   }
@@ -85,24 +84,22 @@ export default class Edit extends View {
   async #submit(event) {
     event.preventDefault()
     const draft = this.data
-    if (!draft || this.#saving) return
-    this.#saving = true
+    if (!draft) return
     this.#clearErrors()
     this.render()
+    const save = { subject: [draft.isNew ? 'The creation of ' : 'The edit of ', el('bdi', {}, draft.fields.id)], isInDoubt: () => draft.doubt }
     try {
-      await draft.save()
+      await whileSaving(this.#fields, save, () => draft.save())
       if (this.isCurrent) leaveFor(draft.fields.id)
     } catch (error) {
       await this.#report(draft, /** @type {Error} */ (error))
     }
-    this.#saving = false
     this.render()
-    if (!this.#fields.focusError()) this.#problem.focus() // the fields were inert until now
+    if (!this.#fields.focusError()) this.#problem.focus()
   }
 
   /** @param {Draft} draft */
   #confirmDeletion(draft) {
-    if (this.#saving) return // a conflict of that save would change the draft behind the dialog
     const version = store.entities.get(draft.id)?.currentVersion ?? draft.version
     ask(this, {
       verb: 'Delete',
@@ -117,7 +114,7 @@ export default class Edit extends View {
       onConflict: () => {
         this.#clearErrors()
         this.#notDeleted = true
-        this.#fields.fill(draft.fields, draft.isNew)
+        this.#fields.fill(draft)
         this.render()
         this.#problem.focus()
       },
@@ -132,8 +129,8 @@ export default class Edit extends View {
 
   /** @param {Draft} draft @param {Error} error */
   async #report(draft, error) {
-    if (error instanceof Conflict) return this.#fields.fill(draft.fields, draft.isNew)
-    const findings = findingsOf(error, draft.fields.id)
+    if (error instanceof Conflict) return this.#fields.fill(draft)
+    const findings = findingsOf(error, draft)
     // The cluster says that an entity does not exist even if it was only renamed.
     const lacksLink = findings.some(({ about }) => about === 'MISSING_PARENT' || about === 'BAD_DEPENDENCY')
     const latestIds = lacksLink ? await draft.readLatestIds().catch(() => new Map()) : new Map()
@@ -164,11 +161,16 @@ export default class Edit extends View {
 }
 customElements.define('tes-edit', Edit)
 
-/** Splits an error into its findings, each with the field or the code that it is about. @param {Error} error @param {string} id of the entity */
-function findingsOf(error, id) {
+/**
+ * Splits an error into its findings, each with the field or the code that it is about.
+ * @param {Error} error @param {Draft} draft
+ */
+function findingsOf(error, { fields, changes }) {
   if (!(error instanceof APIError)) return [{ about: error instanceof BadID ? 'id' : '', text: error.message }]
-  if (error.code === 'FORBIDDEN' && error.entityId === id) return [{ about: 'id', text: error.message }]
-  return error.findings.length > 0 ? error.findings : [{ about: error.code, text: error.message }]
+  if (error.code === 'FORBIDDEN' && error.entityId === fields.id) return [{ about: 'id', text: error.message }]
+  if (error.findings.length === 0) return [{ about: error.code, text: error.message }]
+  const mixer = 'group' in changes ? 'group' : 'scheme' // either field can mix the schemes of a group
+  return error.findings.map(({ about, text }) => ({ about: about === 'MIXED_SCHEMES' ? mixer : about, text }))
 }
 
 /** The second half of a double click would overwrite what the first has found. @param {MouseEvent} click */

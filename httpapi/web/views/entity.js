@@ -62,7 +62,8 @@ export class EntityView extends View {
 
   /** @returns {Promise<Versions>} */
   #loadVersions() {
-    const { entity: entityId, page: after, version: prefix } = this.query
+    const { entity: entityId, page: after, version = '' } = this.query
+    const prefix = version.startsWith(`${entityId}@`) ? version.slice(`${entityId}@`.length) : version
     return api.get('releases', { entityId, prefix, state: 'all', details: true, previous: true, limit: pageSize, after })
   }
 

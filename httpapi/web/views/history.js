@@ -9,13 +9,14 @@ import { store } from '../data/store.js'
 import { becauseOf, renamedFrom, versionsOf } from '../parts/changes.js'
 import { editsOf } from '../parts/definition.js'
 import { el, field, href, patch, refLink, tag, utc } from '../parts/dom.js'
-import { extendHistory, isFailure, pageSize, proof, readHistory, reservationOf, titleOf, valuesOf } from '../parts/receipts.js'
+import { extendHistory, isFailure, pageSize, proof, readHistory, reservationOf, revertedTag, titleOf, valuesOf } from '../parts/receipts.js'
 import { blame } from '../parts/refusals.js'
 import { releaseTable, summaryOf, versionHref } from '../parts/releases.js'
 import { commitLink } from '../parts/source.js'
 import { View } from '../parts/view.js'
 
 /** @typedef {import('../parts/receipts.js').Transaction} Transaction */
+/** @typedef {import('../parts/receipts.js').Jump} Jump */
 /** @typedef {import('../data/feed.js').Release} Release */
 
 const maxLines = 3 // versions in a row
@@ -26,11 +27,14 @@ const maxDescribed = 24 // releases, and entities, whose details are loaded, wit
 
 /**
  * Returns the versions that a row lists, the causes first. The transaction of "tesd publish" names none, but its details do.
+ * A record starts with the versions that became current.
  * @param {Transaction} t @param {Release[]} described those of its versions that have details @param {string[]} [ids] of the only entity to list
  */
 function listed(t, described, ids) {
   const all = versionsOf(t, t.request)
-  if (ids) return all.filter((c) => ids.includes(c.entityId)).slice(0, maxLines)
+  const own = all.filter((c) => !ids || ids.includes(c.entityId))
+  if (t.kind === 'record') return [...own.filter((c) => c.oldVersion), ...own.filter((c) => !c.oldVersion)].slice(0, maxLines)
+  if (ids) return own.slice(0, maxLines)
   if (described.length === all.length) {
     return abridge(causesFirst(described), maxLines, maxLines)
       .flatMap(({ release }) => all.find((c) => c.entityId === release.entityId && c.newVersion === release.version) ?? [])
@@ -85,17 +89,18 @@ async function readVersions(changes) {
 }
 
 /**
- * Returns one row for each release: a reservation appears only in its latest state.
- * @param {Transaction[]} transactions @param {Release[]} described @param {Release[]} steps see readSteps @param {string[]} [ids]
+ * Returns one row for each release and each jump. A reservation appears only in its latest state.
+ * @param {{transactions: Transaction[], jumps?: Jump[]}} history
+ * @param {Release[]} described @param {Release[]} steps see readSteps @param {string[]} [ids]
  */
-export function historyRows(transactions, described, steps, ids) {
+export function historyRows({ transactions, jumps = [] }, described, steps, ids) {
   const stepsAt = Map.groupBy(steps, (r) => r.revision)
   // A transaction has the state that its reservation had when the page read it, so the newest one knows best.
   const states = new Map(transactions.toReversed().map((t) => [reservationOf(t), t.state]))
   // A rerun opens a failed release again. If its reservation is on an older page, the oldest join on this one stands for it.
   const openings = new Map(transactions.filter((t) => ['reserve', 'join'].includes(t.kind)).map((t) => [reservationOf(t), t]))
   const seen = new Set()
-  return transactions.filter((t) => {
+  const shown = transactions.filter((t) => {
     const state = t.state && states.get(reservationOf(t))
     if (state === 'open') return t === openings.get(reservationOf(t))
     if (stepKinds.includes(t.kind) || (t.kind === 'contents' && reservationOf(t))) return false
@@ -103,8 +108,19 @@ export function historyRows(transactions, described, steps, ids) {
     const superseded = seen.has(key) || state === 'committed' || t.kind === 'reserve'
     seen.add(key)
     return !superseded
-  }).map((t) => row(t, described.filter((r) => r.revision === t.revision), stepsAt.get(t.revision) ?? [], ids))
+  })
+  const rows = [
+    ...shown.map((t) => ({ at: t.revision, row: row(t, described.filter((r) => r.revision === t.revision), stepsAt.get(t.revision) ?? [], ids) })),
+    ...jumps.map((jump) => ({ at: jump.first, row: el('li', { id: `jump-${jump.first}`, class: 'jump' }, el('p', { class: 'notice warn' }, jumpText(jump))) })),
+  ]
+  return rows.sort((a, b) => b.at - a.at).map((entry) => entry.row)
 }
+
+/** @param {Jump} jump */
+export const jumpText = ({ first, last }) => [
+  el('strong', {}, `The cluster was restored or rolled back after revision ${first - 1}.`),
+  ` Revisions ${first} to ${last} are lost or unused, so changes from that time may be missing.`,
+]
 
 /**
  * @param {Transaction} t @param {Release[]} described those of its versions that have details
@@ -130,13 +146,13 @@ function row(t, described, steps, ids) {
     el('div', { class: 'who' }, utc(t.timestamp), el('small', {}, t.actor)),
     el('div', { class: 'what' },
       el('p', { class: 'summary' }, el('a', { class: isFailure(t) ? 'kind bad' : 'kind', href: unfinished || link }, titleOf(t), t.kind === 'revert' && ` of revision ${t.request.revision}`),
-        tag(t.reverted && 'reverted'), tag(t.status === 'freed' && 'freed'), reasons.map((reason) => el('bdi', {}, reason)), first ? commitLink(first) : valuesOf(t, 'ref').slice(0, maxLines).map((ref) => refLink(ref))),
+        revertedTag(t), tag(t.status === 'freed' && 'freed'), reasons.map((reason) => el('bdi', {}, reason)), first ? commitLink(first) : valuesOf(t, 'ref').slice(0, maxLines).map((ref) => refLink(ref))),
       shown.map((c) => el('div', { class: 'change' },
         el('a', { class: 'name', href: href('entity', { entity: c.entityId }) }, c.displayName),
         el('span', { class: 'step' }, c.oldVersion && c.oldVersion !== c.newVersion && el('span', { class: 'old' }, `${c.oldVersion} → `),
           c.details ? el('a', { class: 'version', href: versionHref(c.details) }, c.newVersion)
             : el('span', { class: 'version' }, c.newVersion ?? 'deleted')),
-        el('div', { class: 'why' }, tag(c.breaking && 'breaking', 'bad'), tag(c.prerelease && 'pre-release', 'warn'), tag(t.kind !== 'record' && c.note), ' ',
+        el('div', { class: 'why' }, tag(c.breaking && 'breaking', 'bad'), tag(c.prerelease && 'pre-release', 'warn'), tag(c.note !== 'recorded' && c.note), ' ',
           c.details?.notes ? summaryOf(c.details) : c.cause && becauseOf(store.name(c.cause)), c.formerId && renamedFrom(c.formerId)))),
       edits.slice(0, maxEdits).map((line) => el('small', { class: 'edit' }, line)),
       edits.length > maxEdits && el('a', { class: 'quiet', href: link }, `and ${edits.length - maxEdits} more`),
@@ -229,12 +245,12 @@ export class History extends View {
     if (!this.dirty()) return
     if (!this.data) return patch(this.#results)
     const { ids, history, details, steps = [], releases = [], next } = this.data
-    const transactions = history?.transactions ?? []
-    const rows = historyRows(transactions, details?.releases ?? [], steps, ids)
+    const { transactions = [], jumps = [] } = history ?? {}
+    const rows = historyRows({ transactions, jumps }, details?.releases ?? [], steps, ids)
     const onlySteps = transactions.length > 0 && 'This page contains only intermediate release steps, such as uploads.'
     patch(this.#results,
-      rows.length > 0 && rows.length < transactions.length && el('p', { class: 'count quiet' },
-        'Each release has one row. The revisions that are not listed are its other steps, such as its reservation and its uploads.'),
+      rows.length > 0 && rows.length < transactions.length + jumps.length && el('p', { class: 'count quiet' },
+        'Each release has one row, which also stands for its other steps, such as its reservation and its uploads.'),
       el('ol', { class: 'history' }, rows),
       releases.length > 0 && releaseTable(releases),
       rows.length + releases.length === 0 && el('p', { class: 'empty' }, ref ? 'No matching version has this ref.' : onlySteps || 'No changes in this period.'),

@@ -6,6 +6,7 @@ import { readSteps } from '../data/feed.js'
 import { endOf, isDate } from '../data/points.js'
 import { compareVersions, hasContents, pointOf, releaseAt } from '../data/products.js'
 import { joinRenames } from '../data/renames.js'
+import { matcher, wholeValueHint } from '../data/search.js'
 import { store } from '../data/store.js'
 import { byCause, changeList } from '../parts/changes.js'
 import { el, entities, entityLink, field, href, patch } from '../parts/dom.js'
@@ -15,7 +16,7 @@ import { pageSize, readHistory } from '../parts/receipts.js'
 import { blame } from '../parts/refusals.js'
 import { pinLink } from '../parts/releases.js'
 import { View } from '../parts/view.js'
-import { historyRows, readDetails } from './history.js'
+import { historyRows, jumpText, readDetails } from './history.js'
 
 /** @typedef {{revision: number, versions: {entityId: string, version: string}[]}} State */
 /** @typedef {import('../parts/releases.js').Release} Release */
@@ -89,7 +90,7 @@ export class Snapshot extends View {
   constructor() {
     super()
     const point = this.input('point', { placeholder: pointHint }, 'onchange')
-    const search = this.input('q', { type: 'search', placeholder: 'Name or id' })
+    const search = this.input('q', { type: 'search', placeholder: 'Name, id or label' })
     this.append(this.#title, el('div', { class: 'tools' }, field('As of', point), field('Search', search)),
       this.status, this.#notice, this.#summary, this.#list)
   }
@@ -103,10 +104,10 @@ export class Snapshot extends View {
     const { data, query: { point, q = '' } } = this
     patch(this.#title, el('h2', {}, 'Registry snapshot'),
       data && point && el('div', { class: 'actions' }, el('a', { class: 'button', href: href('compare', { from: point }) }, 'Compare with now')))
-    const text = q.toLowerCase()
-    const versions = data?.versions.filter(({ entityId }) => !text || `${entityId} ${store.name(entityId)}`.toLowerCase().includes(text)) ?? []
+    const matches = matcher(q)
+    const versions = data?.versions.filter(({ entityId: id, version }) => !q || matches({ ...store.entities.get(id), id }, version)) ?? []
     patch(this.#summary, data && [emptyNote(point, data.revision) || [`${entities(versions.length)} at `, revisionLink(data.revision)],
-      el('small', {}, dateNote(point) || caveat(data.release, data))])
+      el('small', {}, dateNote(point) || caveat(data.release, data)), el('small', {}, versions.length === 0 && wholeValueHint(q))])
     patch(this.#notice, data?.release && contentsNotice([data.release]))
     this.#list.show(versions)
   }
@@ -123,7 +124,7 @@ function difference(from, to) {
 /**
  * @typedef {{from: number, to: number, changes: import('../data/renames.js').Difference[], period: {since: number, until: number},
  *   transactions: import('../parts/receipts.js').Transaction[], described: import('../data/feed.js').Release[], steps: import('../data/feed.js').Release[],
- *   caveats: ReturnType<typeof caveat>[]}} Comparison
+ *   jumps: import('../parts/receipts.js').Jump[], caveats: ReturnType<typeof caveat>[]}} Comparison
  * @typedef {{versions?: import('../data/products.js').VersionComparison, points?: Comparison, releases: Release[]}} Data
  *   points is absent if contents were compared, or if it would not be about the two versions.
  *   releases are the versions that the two sides name.
@@ -166,10 +167,19 @@ export class Compare extends View {
   async #compareStates(from, to) {
     const period = { since: Math.min(from.revision, to.revision), until: Math.max(from.revision, to.revision) }
     const { transactions } = period.since < period.until ? await readHistory(period) : { transactions: [] }
-    const [{ releases: described }, steps] = await Promise.all([readDetails(transactions), readSteps(transactions)])
+    const [{ releases: described }, steps, jumps] = await Promise.all([readDetails(transactions), readSteps(transactions), this.#readJumps(period)])
     await store.whenComplete()
     const changes = await joinRenames(difference(from, to), store.entities)
-    return { from: from.revision, to: to.revision, changes, period, transactions, described, steps }
+    return { from: from.revision, to: to.revision, changes, period, transactions, described, steps, jumps }
+  }
+
+  /**
+   * Returns the jumps of a whole period, whose transactions may not fit on a page.
+   * @param {Comparison['period']} period @returns {Promise<Comparison['jumps']>}
+   */
+  async #readJumps({ since, until }) {
+    const { jumps = [] } = await api.get('history', { since, until: this.query.to && String(until), limit: 1 })
+    return jumps
   }
 
   render() {
@@ -180,12 +190,13 @@ export class Compare extends View {
       versions?.lacking && !data && el('small', {}, 'The rest of the registry is not compared, because the history has no point at which each of these versions became current.'))
     if (!this.dirty()) return
     patch(this.#versions, versions && [el('p', { class: 'count' }, pinSummary(versions)), pinTable(versions)])
-    patch(this.#notice, releases.map(unreleasedNotice), data && contentsNotice(releases))
+    patch(this.#notice, releases.map(unreleasedNotice), data && contentsNotice(releases),
+      data?.jumps.map((jump) => el('p', { class: 'notice warn' }, jumpText(jump))))
     const rows = data?.changes.map((c) => ({ ...c, displayName: store.name(c.entityId), note: c.oldEntityId && `${c.oldVersion} as ${c.oldEntityId}` }))
     this.#list.show(byCause(rows ?? []))
     patch(this.#history, data && data.transactions.length > 0 && [
       el('h3', {}, 'Transactions in between'),
-      el('ol', { class: 'history' }, historyRows(data.transactions.filter((t) => t.kind !== 'reserve' && t.kind !== 'abandon'), data.described, data.steps)),
+      el('ol', { class: 'history' }, historyRows({ transactions: data.transactions.filter((t) => t.kind !== 'reserve' && t.kind !== 'abandon') }, data.described, data.steps)),
       data.transactions.length >= pageSize && el('a', { class: 'link', href: href('history', data.period) }, 'Show all in the history')])
   }
 

@@ -1,6 +1,7 @@
 // The entities by type, with a search.
 
-import { filterTest, types } from '../data/entities.js'
+import { types } from '../data/entities.js'
+import { ownersOfIds, matcher, wholeValueHint } from '../data/search.js'
 import { store } from '../data/store.js'
 import { el, entities, entityLink, href, patch, when } from '../parts/dom.js'
 import { List, versionCell } from '../parts/list.js'
@@ -12,7 +13,8 @@ import { View } from '../parts/view.js'
 export class Registry extends View {
   /**
    * The cached search result and its inputs. hidden counts the matches that have displayInUi: false.
-   * @type {{index?: unknown, query?: unknown, named?: string, hidden: number, groups: {type: string, title: string, entities: Entity[]}[]}}
+   * @type {{index?: unknown, query?: unknown, inputs?: string, hidden: number,
+   *   groups: {type: string, title: string, entities: Entity[]}[]}}
    */
   #found = { hidden: 0, groups: [] }
   #title = el('div', { class: 'title' })
@@ -23,6 +25,8 @@ export class Registry extends View {
     (item) => this.#summary(item), (summary) => this.#row(summary))
   #count = el('p', { class: 'quiet', role: 'status' })
   #whyEmpty = el('div', { class: 'empty' })
+  /** Whether the last render had all entities. */
+  #wasComplete = false
 
   constructor() {
     super()
@@ -32,11 +36,12 @@ export class Registry extends View {
     this.append(this.#title, this.#tools, this.#whyEmpty, this.#list)
   }
 
-  /** Searches again if the query or the names have changed. */
+  /** Searches again if the query or what it is about has changed. */
   #find() {
-    const named = this.query.q && store.latestId(this.query.q) // the index has only the most recent former id
-    if (this.#found.index !== store.index || this.#found.query !== this.query || this.#found.named !== named) {
-      const matches = filterTest(this.query.q ?? '', store.index)
+    const { q = '' } = this.query
+    const inputs = JSON.stringify([ownersOfIds(q), q.includes('@') && store.revision]) // a bump keeps the index
+    if (this.#found.index !== store.index || this.#found.query !== this.query || this.#found.inputs !== inputs) {
+      const matches = matcher(q)
       const all = { type: '', title: 'All', entities: /** @type {Entity[]} */ ([]) }
       const groups = new Map([['', all]])
       for (const [type, title] of Object.entries(types)) groups.set(type, { type, title, entities: [] })
@@ -44,19 +49,23 @@ export class Registry extends View {
       let hidden = 0
       store.index.list.forEach((entity, i) => { // once for all types, because there can be 100,000
         used.add(entity.type)
-        if (entity.id !== named && !matches(i)) return
+        if (!matches(entity, entity.currentVersion, store.index.names[i])) return
         if (!entity.displayInUi) hidden++
         if (entity.displayInUi || this.query.hidden) {
           all.entities.push(entity)
           groups.get(entity.type)?.entities.push(entity)
         }
       })
-      this.#found = { index: store.index, query: this.query, named, hidden, groups: [...groups.values()].filter(({ type }) => !type || used.has(type)) }
+      this.#found = { index: store.index, query: this.query, inputs, hidden, groups: [...groups.values()].filter(({ type }) => !type || used.has(type)) }
     }
     return this.#found
   }
 
   render() {
+    // After Back from another registry, the rows stay until the store has this one again, and so do
+    // the scroll position and the focus.
+    if (this.#wasComplete && !store.complete && !store.problem) return
+    this.#wasComplete = store.complete
     const { groups, hidden } = this.#find()
     const type = this.query.type ?? ''
     const shown = groups.slice(1).filter((group) => group.entities.length > 0 && (!type || group.type === type))
@@ -112,7 +121,7 @@ customElements.define('tes-registry', Registry)
 /** Says why the list has no rows. @param {number} hidden the number of hidden entities that match */
 function whyEmpty(hidden, filter = '') {
   if (!store.complete) return store.problem || 'Loading…'
-  const hint = filter.includes('=') ? 'A label needs its whole value.' : 'The search at the top covers all registries.'
+  const hint = [wholeValueHint(filter), 'The search at the top covers all registries and earlier versions.']
   if (store.entities.size > 0) return ['Nothing ', hidden > 0 && 'but hidden entities ', 'matches in this registry. ', hint]
   return el('div', { class: 'welcome' },
     el('p', {}, el('strong', {}, store.isMissing ? 'This registry does not exist. Unless it was deleted, its first entity creates it.' : 'This registry is empty.'),

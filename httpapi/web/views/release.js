@@ -82,6 +82,8 @@ export class ReleaseView extends View {
     const command = commits ? 'commit' : 'abandon'
     const [first] = r.reserved
     const mayReuse = !commits && !r.release?.uploads?.length
+    // The cluster knows of a job only through its lease, and "tesd reserve" takes none.
+    const checked = r.release || r.jobStatus ? 'nothing was published' : 'no job is running and nothing was published'
     const route = `reservations/${r.reservation}/${command}`
     const path = api.path(route)
     const flags = (/** @type {boolean} */ reuse) => (reuse ? { reuse } : {})
@@ -96,7 +98,7 @@ export class ReleaseView extends View {
       effect: (reuse) => [
         commits ? 'Commit once the release is published. Entities that already have a higher version keep it.' : abandonEffect(r, reuse),
         r.reserved.length > 1 && ` The reservation covers ${entities(r.reserved.length)}.`],
-      checkbox: mayReuse ? { label: 'I have checked that nothing was published: allow the versions to be reused', required: verb === 'Free' } : undefined,
+      checkbox: mayReuse ? { label: `I have checked that ${checked}: allow the versions to be reused`, required: verb === 'Free' } : undefined,
       buttons: (reuse) => copyButtons({ route, body: flags(reuse), args: [command, String(r.reservation)], flags: flags(reuse) }, identity),
       writer,
       act: (reuse) => writer.sendIfUnchanged(basis, 'POST', path, flags(reuse), identity),

@@ -8,7 +8,7 @@ import { editsOf } from '../parts/definition.js'
 import { el, field, href, patch, tag, utc, when } from '../parts/dom.js'
 import { Preview } from '../parts/preview.js'
 import { statusTone } from '../parts/progress.js'
-import { proof, readNamed, readRelated, reservationOf, titleOf, transactionsOf, valuesOf } from '../parts/receipts.js'
+import { proof, readNamed, readRelated, relatedOf, reservationOf, revertedTag, titleOf, transactionsOf, valuesOf } from '../parts/receipts.js'
 import { pinLink } from '../parts/releases.js'
 import { commitLink } from '../parts/source.js'
 import { View } from '../parts/view.js'
@@ -54,7 +54,7 @@ export class TransactionView extends View {
   #title = el('div', { class: 'title' })
   #facts = el('dl')
   #tree = changeList('Versions')
-  #reason = el('input', { id: 'reason', maxlength: 1000, placeholder: 'Optional', oninput: () => this.render() })
+  #reason = el('input', { id: 'reason', placeholder: 'Optional', oninput: () => this.render() })
   #rest = el('input', { id: 'rest', type: 'checkbox', oninput: () => this.render() })
   #reuse = el('input', { id: 'reuse', type: 'checkbox', oninput: () => this.render() })
   #reuseLabel = el('label', { class: 'check' }, this.#reuse, 'Nothing was published: allow the versions to be reused')
@@ -68,7 +68,7 @@ export class TransactionView extends View {
 
   constructor() {
     super()
-    this.append(this.#title, this.status, el('div', { class: 'columns' }, this.#facts, el('div', {}, this.#revert, this.#tree)))
+    this.append(el('fieldset', {}, this.#title, this.status, el('div', { class: 'columns' }, this.#facts, el('div', {}, this.#revert, this.#tree))))
     this.#preview.addEventListener('done', () => { this.#options.hidden = true })
   }
 
@@ -81,7 +81,7 @@ export class TransactionView extends View {
       (isRevertible || t.kind === 'put') && known?.amended !== amended ? readRelated(t.revision) : known?.t,
       known?.entities ?? (isRevertible ? readNamed(t.revision, t) : []),
       isRevertible ? readDetails([t], undefined, known?.details).catch(() => undefined) : undefined])
-    return { t: { ...t, reverted: related?.reverted, previousRequest: related?.previousRequest }, entities, amended, details }
+    return { t: { ...t, ...relatedOf(related ?? {}) }, entities, amended, details }
   }
 
   /** Reads the transaction, unless it is known. A receipt never changes, but the state of its reservation can. */
@@ -111,7 +111,7 @@ export class TransactionView extends View {
       this.render()
       if (!reverting) this.#reason.focus()
     }
-    patch(this.#title, el('h2', {}, `${titleOf(t)} · revision ${revision}`), el('span', {}, t.reverted ? tag('reverted') : tag(t.status, statusTone(t.status))),
+    patch(this.#title, el('h2', {}, `${titleOf(t)} · revision ${revision}`), el('span', {}, revertedTag(t) || tag(t.status, statusTone(t.status))),
       el('div', { class: 'actions' },
         t.status && el('a', { class: 'button', href: href('release', { reservation: reservationOf(t) }) }, 'Show the release'),
         el('a', { class: 'button', href: href('at', { point: revision }) }, 'Snapshot'),
@@ -121,7 +121,7 @@ export class TransactionView extends View {
     this.#reuseLabel.hidden = kind !== 'bump' && kind !== 'batch' // nothing else can be freed
     this.#taken.hidden = this.#reuse.checked
     const flags = { rest: this.#rest.checked, reuse: this.#reuse.checked, reason: this.#reason.value || undefined }
-    const write = { route: 'revert', body: { revision, ...flags }, args: ['revert', String(revision)], flags, entities }
+    const write = { route: 'revert', body: { revision, ...flags }, args: ['revert', String(revision)], flags, entities, subject: `revision ${revision}` }
     this.#preview.show(reverting ? write : undefined)
   }
 
@@ -152,6 +152,7 @@ export class TransactionView extends View {
       fact('Time', [[utc(t.timestamp), ', ', when(t.timestamp)]]),
       fact('Reserved in', link(t.request.reservation)),
       fact('Reverts', link(t.request.revision)),
+      fact('Reverted in', link(t.revertedIn)),
       fact('Receipt', [el('small', {}, t.transactionId), proof(t)]),
     ]
   }

@@ -5,21 +5,26 @@ import { isComponent, lastCorrection, pointOf } from '../data/products.js'
 import { identify } from '../data/renames.js'
 import { store } from '../data/store.js'
 import { ContainedIn } from '../parts/contained-in.js'
-import { columns, el, entityLink, externalLink, fact, href, patch, tag, utc, when } from '../parts/dom.js'
+import { columns, el, entityLink, externalLink, fact, href, patch, utc, when } from '../parts/dom.js'
 import { markdown } from '../parts/markdown.js'
-import { renameNotice } from '../parts/releases.js'
+import { readRevert } from '../parts/receipts.js'
+import { renameNotice, stateTag } from '../parts/releases.js'
 import { commitLink, repositoryLink } from '../parts/source.js'
 import { View } from '../parts/view.js'
 
 /** @typedef {import('../parts/releases.js').Release} Release */
+/** @typedef {import('../parts/receipts.js').Transaction} Revert */
 
-/** @typedef {{release?: Release, latestId?: string, correction?: import('../data/products.js').Correction}} Data */
+/**
+ * @typedef {{release?: Release, latestId?: string, revert?: Revert,
+ *   correction?: import('../data/products.js').Correction}} Data
+ */
 
 /** @extends {View<Data>} */
 export class VersionView extends View {
   showsNotes = true
   #title = el('div', { class: 'title' })
-  #renamed = el('div')
+  #notices = el('div')
   #facts = el('dl')
   #details = el('div')
   #products = el('div')
@@ -28,14 +33,17 @@ export class VersionView extends View {
 
   constructor() {
     super()
-    this.append(this.#title, this.status, this.#renamed, el('div', { class: 'columns' }, this.#facts, el('div', {}, this.#details, this.#products)))
+    this.append(this.#title, this.status, this.#notices, el('div', { class: 'columns' }, this.#facts, el('div', {}, this.#details, this.#products)))
   }
 
   async load() {
     const { releases: [release] } = await api.get('releases', { entityId: this.query.entity, version: this.query.version, state: 'all', details: true, limit: 1 })
     if (!release) return {}
-    const [{ id: latestId }, correction] = await Promise.all([identify(release.entityId), release.corrected ? lastCorrection(release) : undefined])
-    return { release, latestId, correction }
+    const [{ id: latestId }, correction, revert] = await Promise.all([
+      identify(release.entityId),
+      release.corrected ? lastCorrection(release) : undefined,
+      release.state === 'reverted' && release.revision > 0 ? readRevert(release.revision) : undefined])
+    return { release, latestId, correction, revert }
   }
 
   render() {
@@ -44,10 +52,10 @@ export class VersionView extends View {
     const entity = r?.entityId ?? this.query.entity ?? ''
     const version = r?.version ?? this.query.version // the URL may have only its start
     patch(this.#title, el('h2', {}, el('a', { href: href('entity', { entity }) }, store.name(entity))), el('span', { class: 'current' }, version),
-      r && tag(r.state !== 'released' && r.state),
+      r && stateTag(r),
       el('div', { class: 'actions' }, el('a', { class: 'button', href: href('entity', { entity }) }, 'Versions and dependents')))
     const { latestId = entity } = this.data ?? {}
-    patch(this.#renamed, latestId !== entity && renameNotice(latestId))
+    patch(this.#notices, latestId !== entity && renameNotice(latestId), this.data?.revert && withdrawalNotice(this.data.revert))
     patch(this.#facts, r && facts(r))
     patch(this.#details, r ? [r.corrected && correctionNotice(this.data?.correction), contents(r), notes(r), requirements(r)] : this.data && el('p', { class: 'empty' }, 'There is no such version.'))
     this.#showProducts(r)
@@ -84,6 +92,11 @@ function facts(r) {
 
 /** @param {Release} r */
 const notes = (r) => (r.notes ? markdown(r.notes) : el('p', { class: 'notes quiet' }, 'The cluster has no notes for this version.'))
+
+/** @param {Revert} revert */
+const withdrawalNotice = ({ revision, actor, request: { reason } }) => el('p', { class: 'notice warn' },
+  'This version was withdrawn in ', el('a', { class: 'link', href: href('transaction', { revision }) }, `revision ${revision}`),
+  ` by ${actor}`, reason ? [': ', el('bdi', {}, reason)] : ', who gave no reason.')
 
 /** @param {Data['correction']} correction is missing if the recent history no longer has it */
 const correctionNotice = (correction) => el('p', { class: 'notice' }, 'These contents were corrected after the release',

@@ -131,6 +131,32 @@ func TestPageSignsInOverTLS(t *testing.T) {
 	direct.wantPart("#revision-3", "Name: changed to Proxied")
 }
 
+// TestPageVerifiesWithARestrictedToken checks that a token which may only read one registry is
+// enough to read and verify a receipt over TLS.
+func TestPageVerifiesWithARestrictedToken(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t, chromedp.Flag("ignore-certificate-errors", true)) // the certificate is the test's own
+	c := e2e.NewOn(t, make([]*e2e.Host, 1), binary)
+	run(t, c, "create", "shop", "1.0.0", "--registry", "apps")
+	run(t, c, "bump", "minor", "shop", "--registry", "apps", "--reason", "New checkout")
+	run(t, c, "create", "vault", "1.0.0", "--registry", "secrets")
+	token := run(t, c, "token", "create", "auditor", "--allow", "read", "--registry", "apps")
+	run(t, c, "token", "create", "root", "--allow", "admin")
+	restartWithTLS(t, c, c.Nodes[0])
+	if _, err := c.Client().RevokeToken(t.Context(), "anonymous"); err != nil {
+		t.Fatal(err)
+	}
+
+	p := newTab(t, browser, c.Nodes[0].URL+"/#/transaction?registry=apps&revision=2")
+	p.fill("#token input", strings.TrimSpace(token))
+
+	p.want("dd:first-of-type, .verified", "New checkout", "receipt verified")
+	p.wantPart("footer", "Signed in as auditor.")
+	p.want(".title .actions", "Snapshot Compare with now")
+	p.eval(`location.hash = "#/transaction?registry=secrets&revision=1"`)
+	p.wantPart("main .bad", "may not read")
+}
+
 // restartWithTLS gives the HTTP port of a node a certificate that the cluster's clients trust.
 func restartWithTLS(t *testing.T, c *e2e.Cluster, node *e2e.Node) {
 	t.Helper()

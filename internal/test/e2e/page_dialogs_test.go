@@ -82,7 +82,7 @@ func (s site) endsOnlyWhatItShowed() {
 		p.click("dialog[open]", test.verb)
 		p.until(`sessionStorage.getItem("unconfirmed-write")`)
 		p.press(kb.Escape) // it is too late for that
-		p.want("dialog[open] button:disabled", "Cancel")
+		p.wantPart("dialog[open] button:disabled", "Cancel")
 		s.tesd(test.theirs, number)
 		proceed()
 

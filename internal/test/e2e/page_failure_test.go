@@ -65,6 +65,31 @@ func TestPageSavesWhileItsNodeDies(t *testing.T) {
 	}
 }
 
+// TestPageKeepsAFormWhenANodeIsLost checks that an open form keeps its text and its focus when the
+// page's node dies, and that another node then stores that text.
+func TestPageKeepsAFormWhenANodeIsLost(t *testing.T) {
+	t.Parallel()
+	browser := newBrowser(t)
+	c := newCluster(t)
+	leader := c.Leader()
+	p := newTab(t, browser, leader.URL+"/#/bump?entity="+hot)
+	p.want("td.new", "1.0.1")
+	p.write("#reason", "Typed before")
+	for _, other := range c.Nodes { // the page can fail over once they accept its origin
+		p.until(`%t || performance.getEntriesByName(%q).some((r) => r.responseStatus === 200)`, other == leader, other.URL+"/livez")
+	}
+
+	c.Kill(leader)
+	c.Leader()
+	p.want("#health a", "2 of 3 nodes")
+	p.press(" and after")
+	p.click("main", "Bump 1 entity")
+
+	p.want("tes-preview [role=status]", "Done: Hot is at 1.0.1. This is revision 2.")
+	p.click("main", "Show transaction")
+	p.want("dd:first-of-type, .verified", "Typed before and after", "receipt verified")
+}
+
 // TestPageSavesWithoutAQuorum checks that a save is not reported as saved while the cluster has no
 // quorum, and that it is applied exactly once after the quorum is back.
 func TestPageSavesWithoutAQuorum(t *testing.T) {

@@ -127,3 +127,34 @@ func (s site) showsWhatEachEditChanged() {
 	s.visit(p, "transaction?revision=3")
 	p.wantPart("dl", "api · Label owner: changed to web")
 }
+
+// leadsARecordWithItsChange checks that the row of a long record shows the version that became
+// current.
+func (s site) leadsARecordWithItsChange() {
+	s.tesd("record", "cli", "1.1.0", "1.2.0", "1.3.0", "1.4.0", "2.0.0")
+	p := s.open("history", nil)
+	p.want("#revision-2 .step", "1.0.0 → 2.0.0", "1.1.0", "1.2.0")
+	s.visit(p, "history?entity=cli")
+	p.want("#revision-2 .step", "1.0.0 → 2.0.0", "1.1.0", "1.2.0")
+}
+
+// explainsAPartialRevert checks that a revert which has skipped an entity does not claim its
+// version, and that a withdrawn version leads to its revert.
+func (s site) explainsAPartialRevert() {
+	s.tesd("bump", "minor", "@harbor/ui")                    // revision 2 also moves charts
+	s.tesd("bump", "patch", "charts")                        // 3
+	s.tesd("revert", "2", "--rest", "--reason", "bad build") // 4 skips charts
+	p := s.open("history", nil)
+	p.want("#revision-2 :is(.name, .tag)", "partly reverted", "@harbor/ui", "withdrawn", "charts", "not reverted")
+
+	s.visit(p, "transaction?revision=2")
+	p.want("td.new small", "withdrawn", "not reverted")
+	p.wantPart("dl", "Reverted in revision 4")
+
+	s.visit(p, "entity?entity=@harbor/ui")
+	p.want("td.version", "1.1.0withdrawn", "1.0.0")
+	p.click("td.version", "1.1.0")
+	p.want("tes-version :is(.title .tag, .notice)", "withdrawn", "This version was withdrawn in revision 4 by anonymous: bad build")
+	p.click(".notice", "revision 4")
+	p.want("main h2", "Revert · revision 4")
+}

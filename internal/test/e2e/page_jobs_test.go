@@ -1,6 +1,7 @@
 package e2e_test
 
 import (
+	"fmt"
 	"testing"
 
 	"github.com/tesd/tesd/client"
@@ -29,4 +30,28 @@ func TestPageFollowsAJob(t *testing.T) {
 	t.Log(err)
 	p.want(".card .tag", "failed")
 	p.wantPart(".card", "Its job has failed.")
+}
+
+// freesNoVersionOfAJob checks that the page lists a failed "tesd release", and cannot free the
+// version of a running job. If nobody holds a reservation, the user must confirm that no job is
+// running.
+func (s site) freesNoVersionOfAJob() {
+	s.cluster.Run("release", "--registry", "jobs", "minor", "charts", "--", "false") // revisions 2 and 3
+	p := s.open("releases", nil)
+	p.want(".card .tag", "failed")
+
+	reserved, err := s.api.Reserve(s.t.Context(), client.BumpRequest{EntityID: "cli", Scope: client.Major})
+	s.must(reserved, err)
+	s.visit(p, fmt.Sprint("release?reservation=", reserved.Reservation))
+	p.click("main", "Abandon")
+	p.click("dialog[open]", "I have checked that no job is running and nothing was published")
+	s.must(s.api.JoinRun(s.t.Context(), &client.Reservation{Reservation: reserved.Reservation}, client.JoinRequest{}))
+	p.click("dialog[open]", "Abandon")
+	p.wantPart(".notice", "its state is now “running”. Nothing was applied.")
+
+	p.click("main", "Abandon")
+	p.click("dialog[open]", "I have checked")
+	p.click("dialog[open]", "Abandon")
+	p.until(`text("dialog[open] .bad")`)
+	p.want(".title .tag", "running")
 }

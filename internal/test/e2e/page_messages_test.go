@@ -8,6 +8,7 @@ import (
 	"strings"
 	"sync/atomic"
 
+	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 	"github.com/tesd/tesd/client"
 )
@@ -85,7 +86,7 @@ func (s site) namesFieldsOfAPreview() {
 	}
 	p.checkOnPhoneAndDesktop()
 
-	// These are not part of the preview, so only the write is refused. The inputs count characters, and the cluster bytes.
+	// These are not part of the preview, so only the write is refused. The limits are in bytes.
 	for _, test := range []struct{ view, opener, control, verb, want string }{
 		{view: "bump?entity=cli", control: "#reason", verb: "Bump 1", want: "Reason: "},
 		{view: "bump?entity=platform", control: "#ref", verb: "Bump 3", want: "Ref: "},
@@ -180,4 +181,44 @@ func (s site) tellsClosedFromFreed() {
 	p.want(".title .tag", "closed")
 	p.wantPart(".happened", "They stay allocated.")
 	p.wantNone(".verdict button")
+}
+
+// explainsInputInItsOwnWords checks that a message about wrong input is true, is about the field
+// that is wrong, and can be seen on a phone. cli has had 1.1.0 and 2.0.0.
+func (s site) explainsInputInItsOwnWords() {
+	s.tesd("bump", "minor", "cli")
+	s.tesd("bump", "major", "cli")
+	s.tesd("rename", "cli", "tool")
+	s.apply(client.Entity{ID: "left", Group: new("pair")}, client.Entity{ID: "right", Group: new("pair")})
+
+	p := s.open("bump?entity=cli", nil)
+	p.want(".hint", `"cli" is a former id; it is now "tool". Use that id`)
+	p.click(".hint", "Use that id")
+	p.want("td.new", "2.0.1")
+
+	p.click("main", "minor")
+	p.write("#from", "1.0.x")
+	p.wantPart("tes-preview .bad", "Hotfix from: A minor bump")
+	p.until(`$("[aria-invalid]").id === "from"`)
+
+	p.do(chromedp.EmulateViewport(390, 700))
+	s.visit(p, "bump?entity=tool&scope=exact")
+	p.write("#version", "one")
+	p.wantPart("label:has(#version)", `Version "one"`)
+
+	s.visit(p, "edit?entity=left")
+	p.fill("#field-scheme", "pep440")
+	p.wantPart("#scheme-error", "mixes schemes")
+
+	s.visit(p, "releases?since=soon")
+	p.want("main .bad", `Since: "soon" is not a date (2026-12-01) or an RFC 3339 time (2026-12-01T09:00:00Z).`)
+
+	p.click("header", "Sign in")
+	p.fill("#token input", "Bearer abc")
+	p.want("#token-problem", "Enter only the token. It consists of ASCII characters without spaces.")
+	p.click("#token", "Cancel")
+
+	p.eval(`location.hash = "#/registry?registry=my shop"`)
+	p.wantPart("main .empty", `registry id "my shop" is not letters`)
+	p.until(`text("#trouble").includes("my shop") && !text("#trouble").includes("Retrying")`)
 }

@@ -88,8 +88,8 @@ func (s site) answersAboutProducts() {
 	s.tesd("bump", "minor", "bundle", "--ref", "c3", s.contentsFlag("suite@1.2.0"))
 	s.tesd("revert", "suite@1.2.0")
 	s.visit(p, "compare?from=bundle@1.1.0&to=bundle@1.2.0")
-	p.want(".pins .warn", "May be only partly included: 1.1.1 Security update")
-	p.wantPart(".pins", "1.2.0 (reverted)")
+	p.want(".pins p.warn", "May be only partly included: 1.1.1 Security update")
+	p.wantPart(".pins", "1.2.0 withdrawn")
 	p.wantPart(".pins", "1.2.0 moved from identity 1.0.0")
 
 	s.visit(p, "version?entity=shop&version=1.2.0")

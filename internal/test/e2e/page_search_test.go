@@ -52,3 +52,81 @@ func (s site) keepsNamesReadable() {
 	p.want("#matches bdi", "Harbor Nightly")
 	p.until(`$("#matches bdi").offsetHeight < 30`) // one line
 }
+
+// searchesAlikeEverywhere checks that the header, the list of entities and a snapshot find the same
+// entities for the same words. The names are unique among the registries of all scenarios.
+func (s site) searchesAlikeEverywhere() {
+	s.apply(
+		client.Entity{ID: "gate", DisplayName: "Gate", CurrentVersion: "1.7.2", Labels: map[string]string{"crew": "team-1"}},
+		client.Entity{ID: "@dock/yard", DisplayName: "Yard", Description: "Stacks boxes", Labels: map[string]string{"crew": "team-10"}},
+		client.Entity{ID: "quay-api", DisplayName: "Quay Tracking", Labels: map[string]string{"crew": "Night Shift"}})
+	p := s.open("registry", nil)
+	tests := []struct {
+		text string
+		want []string
+	}{
+		{text: "tracking QUAY", want: []string{"Quay Tracking"}},
+		{text: "crew=team-1", want: []string{"Gate"}},
+		{text: "crew=team"},
+		{text: "crew=Night Shift api", want: []string{"Quay Tracking"}},
+		{text: "gate@1.7.2", want: []string{"Gate"}},
+		{text: "gate@1.7"},
+		{text: "@dock/yard@v1.0.0", want: []string{"Yard"}},
+		{text: "gate grammar", want: []string{"Gate"}}, // the registry
+		{text: "stacks", want: []string{"Yard"}},
+	}
+	for _, field := range []struct{ view, input, results string }{
+		{view: "registry?q=", input: "#q", results: "tbody th a"},
+		{view: "at", input: "#q", results: "tbody th a"},
+		{view: "history", input: "#search", results: "#matches bdi"},
+	} {
+		s.visit(p, field.view)
+		for _, test := range tests { // each result differs from the one before, so none can be stale
+			p.eval(`Object.assign($(%q), {value: %q}).dispatchEvent(new Event("input"))`, field.input, test.text)
+			p.want(field.results, test.want...)
+		}
+	}
+
+	// The header also finds an earlier version, and a registry is a match too.
+	s.tesd("bump", "major", "gate")
+	p.fill("#search", "gate@1.7.2")
+	p.want("tes-version .title :is(h2, .current)", "Gate", "1.7.2")
+	p.search("grammar")
+	p.want(".popup", "grammar Registry")
+
+	s.visit(p, "history")
+	p.fill("#point", "revision 2")
+	p.wantPart(".count", "at revision 2")
+}
+
+// keepsItsPlaceWhileSearching checks that a search moves neither the list behind it nor its focus,
+// even if it leads to another registry and Back.
+func (s site) keepsItsPlaceWhileSearching() {
+	var entities []client.Entity
+	for i := range 90 {
+		entities = append(entities, client.Entity{ID: fmt.Sprint("row-", 10+i)})
+	}
+	s.apply(entities...)
+	s.cluster.Run("create", "faraway", "1.0.0", "--registry", "elsewhere")
+	p := s.open("registry", nil)
+	p.want("main [role=status]", "94 entities")
+	p.eval("scrollTo(0, 3000)")
+	p.until(`$$("tbody a").some((a) => a.title === "row-65" && (a.focus({preventScroll: true}), true))`)
+	const isInPlace = `scrollY === 3000 && document.activeElement.title === "row-65"`
+
+	p.search("faraway")
+	p.want("#matches bdi", "faraway")
+	p.press(kb.Escape)
+	p.until(isInPlace)
+
+	p.search("faraway")
+	p.press(kb.Enter)
+	p.want("#where, tes-entity .current", "Registry elsewhere", "1.0.0")
+	p.eval("history.back()")
+	p.want("main [role=status]", "94 entities")
+	p.until(isInPlace)
+
+	p.search("")
+	p.press(kb.Tab)
+	p.until(`scrollY === 3000 && document.activeElement.closest("#health")`)
+}

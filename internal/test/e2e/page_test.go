@@ -211,6 +211,16 @@ func TestPageViews(t *testing.T) {
 		{"version-facts", site.describesVersionsTruly},
 		{"empty-past", site.explainsAnEmptyPast},
 		{"signature", site.flagsAnInvalidSignature},
+		{"long-text", site.refusesLongText},
+		{"slow-save", site.reportsASlowSave},
+		{"stray-labels", site.keepsStrayLabels},
+		{"jobs", site.freesNoVersionOfAJob},
+		{"record", site.leadsARecordWithItsChange},
+		{"partial-revert", site.explainsAPartialRevert},
+		{"grammar", site.searchesAlikeEverywhere},
+		{"place", site.keepsItsPlaceWhileSearching},
+		{"own-words", site.explainsInputInItsOwnWords},
+		{"lookalikes", site.tellsLinesAndTablesApart},
 		{"rights", site.offersOnlyWhatTheTokenAllows}, // last, because it closes the cluster to anonymous writes
 	} {
 		t.Run(scenario.name, func(t *testing.T) {
@@ -500,7 +510,7 @@ func (s site) showsEachReleaseOnce() {
 	p.click("nav", "History")
 	p.want(".summary", "Abandoned release", "Release dark mode abc123", "Apply")
 	p.want("#revision-4 .proof", "revision 4 reserved in 2 receipt verified")
-	p.wantPart("main", "The revisions that are not listed are its other steps")
+	p.wantPart("main", "Each release has one row, which also stands for its other steps")
 	p.want("#revision-4 .change", "Platform 1.0.0 → 1.1.0", "@harbor/ui 1.0.0 → 1.1.0 because of Platform", "charts 1.0.0 → 1.1.0 because of @harbor/ui")
 	p.checkAccessibility()
 }
@@ -652,7 +662,7 @@ func (s site) reverts() {
 	p.checkAccessibility()
 	s.wantVersion("platform", "1.1.0")
 	p.click("main", "Revert 2 entities")
-	p.want(".title .tag", "reverted")
+	p.want(".title .tag", "partly reverted")
 	s.wantVersion("platform", "1.0.0")
 
 	s.visit(p, "transaction?revision=4")

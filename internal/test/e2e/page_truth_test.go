@@ -166,7 +166,7 @@ func (s site) marksRevertedTransactions() {
 	s.tesd("bump", "patch", "@harbor/ui") // 8
 	s.tesd("revert", "7", "--rest")       // 9 skips the first entity of 7
 	p := s.open("registry", nil)
-	for revision, want := range map[int]string{2: "reverted", 4: "Revert…", 5: "reverted", 7: "reverted", 8: "Revert…"} {
+	for revision, want := range map[int]string{2: "reverted", 4: "Revert…", 5: "reverted", 7: "partly reverted", 8: "Revert…"} {
 		s.visit(p, fmt.Sprint("transaction?revision=", revision))
 		p.want(".title .tag, #revert", want)
 	}

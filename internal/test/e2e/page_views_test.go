@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chromedp/chromedp"
 	"github.com/chromedp/chromedp/kb"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/test/e2e"
@@ -240,4 +241,22 @@ func TestPageWhenTheLeaderDies(t *testing.T) {
 			fresh.checkAccessibility()
 		}
 	}
+}
+
+// tellsLinesAndTablesApart checks that no two kinds of edges look the same, and that a wide table
+// in release notes shows that it scrolls, which the keyboard can do too.
+func (s site) tellsLinesAndTablesApart() {
+	notes := "|" + strings.Repeat(" heading |", 12) + "\n|" + strings.Repeat(" --- |", 12)
+	newPublisher(s.t, s.cluster, "lookalikes").publish("wide", "1.0.0", client.Details{Notes: notes})
+	p := s.open("graph", nil)
+	p.until(`$(".legend .edge")`)
+	p.until(`new Set(["linked", "independent", "depends", "requires", "contains", "ambiguous"].map((kind) => {
+		$(".legend .edge").setAttribute("class", "edge " + kind)
+		const { strokeDasharray, strokeWidth } = getComputedStyle($(".legend .edge path"))
+		return strokeDasharray + (parseFloat(strokeWidth) >= 2)
+	})).size === 6`)
+
+	p.do(chromedp.EmulateViewport(390, 700))
+	s.visit(p, "version?entity=wide&version=1.0.0")
+	p.until(`$(".notes table")?.tabIndex === 0 && getComputedStyle($(".notes table")).backgroundImage !== "none"`)
 }
