@@ -22,8 +22,8 @@ const (
 	rankPartOfName       // the id or the name contains the text
 	rankDescription      // only the description, a label or a former id does
 
-	// rankWords is added to the rank of the best word unless a text of several words matches as a
-	// whole.
+	// rankWords is added to the rank of the best word if a text of several words does not match as
+	// a whole. A rank is part of a cursor, so nodes of different releases must agree on it.
 	rankWords = rankDescription
 )
 
@@ -53,7 +53,7 @@ const maxSearchTerms = 8
 func parseEntitySearch(in *input) (p entitySearch) {
 	text, _ := in.param("q", "string", "Only entities that match each of up to 8 terms. "+
 		"A word must occur in the id, name, description, a former id or a label, in any case, though some words may be in the id of the registry instead. "+
-		"KEY=VALUE is a whole label, and NAME@VERSION is a word with a whole version that the entity has had.")
+		"KEY=VALUE is a whole label, or else a word outside the labels. NAME@VERSION is a word with a whole version of the entity, even a reserved, abandoned or withdrawn one.")
 	p.text, p.words = strings.ToLower(text), strings.Fields(text)
 	if after := in.cursor(3); after != nil {
 		p.after = matchKey{rank: rank(in.cursorNumber(after[0])), registryID: after[1], entityID: after[2]}
@@ -76,9 +76,12 @@ func (p *entitySearch) match(r fsm.Registry, e *fsm.Entity) (best rank, version 
 			return noMatch, ""
 		}
 		if found != noMatch {
-			best = min(cmp.Or(best, rankWords+found), rankWords+found)
+			best = min(cmp.Or(best, found), found)
 		}
 		words, version = words[length:], cmp.Or(named, version)
+	}
+	if best != noMatch && len(p.words) > 1 {
+		best += rankWords
 	}
 	return best, version
 }
@@ -91,7 +94,8 @@ func matchTerm(r fsm.Registry, e *fsm.Entity, words []string) (_ rank, length in
 		if has && slices.Equal(label, words[:min(len(label), len(words))]) {
 			return rankDescription, len(label), ""
 		}
-		return noMatch, 1, ""
+		// The term may still occur in a text, but a part of a label does not count.
+		e = &fsm.Entity{ID: e.ID, DisplayName: e.DisplayName, Description: e.Description}
 	}
 	if name, wanted, ok := wire.SplitRelease(words[0]); ok && wanted != "" {
 		if found := rankOf(r, e, strings.ToLower(name)); found != noMatch {

@@ -196,7 +196,7 @@ func TestDependentsOfRenamedPackage(t *testing.T) {
 func TestEntitySearch(t *testing.T) {
 	h := startEmpty(t, newFakeNode(keepAll))
 	for _, e := range []struct{ registry, id, name, description string }{
-		{"a", "guide", "Manual", ""}, {"a", "shop", "Shop", "Uses the UI kit"}, {"b", "@acme/ui", "Kit", ""}, {"b", "other", "Other", ""},
+		{"a", "guide", "Manual", ""}, {"a", "shop", "Shop", "Uses the UI kit with theme=dark"}, {"b", "@acme/ui", "Kit", ""}, {"b", "other", "Other", ""},
 		{"c", "build", "Build", ""}, {"c", "front", "UI", ""}, {"c", "guild/ui/charts", "Charts", ""},
 	} {
 		entity := client.Entity{ID: e.id, DisplayName: e.name, Description: e.description, CurrentVersion: "1.0.0", Type: "component", UpdateStrategy: "independent"}
@@ -225,6 +225,15 @@ func TestEntitySearch(t *testing.T) {
 		"/entities?q=guide@2.0.0":    "",
 		"/entities?q=guide@junk":     "",
 	})
+	// A term that looks like a label can also occur in a text.
+	wantPages(h, map[string]string{"/entities?q=Theme%3Dda": "a shop@1.0.0"})
+	// A cursor has a rank, which must mean the same on the nodes of every release.
+	for text, want := range map[string]string{"ui": "1,b,@acme/ui", "ui+c": "5,b,@acme/ui"} {
+		body := h.do("GET", "/entities?limit=1&q="+text, "").body
+		if !strings.Contains(string(body), `"next":"`+want+`"`) {
+			t.Errorf("the first page for %q is %s, want the cursor %s", text, body, want)
+		}
+	}
 	var found []string
 	for e, err := range h.clientOf("").AllEntities(t.Context(), client.AllEntitiesOptions{Query: "kit", Limit: 5}) {
 		found = append(found, fmt.Sprint(e.RegistryID, " ", e.DisplayName, " ", err))

@@ -2,7 +2,7 @@
 // it to all registries; see across_entities.go. An entity must match each term, in any order:
 //
 //   api             a word in its id, name, description, former id or labels, in any case
-//   owner=web team  a whole label, as in "tesd list --label"
+//   owner=web team  a whole label, as in "tesd list --label", or else a word outside the labels
 //   api@1.7.2       a word, and a whole version
 //
 // Some of the words may be in the id of the registry instead.
@@ -48,6 +48,9 @@ function labelLength(words, { labels = {} }) {
   return label.every((word, i) => word === words[i]) ? label.length : 0
 }
 
+/** @param {Searched} entity */
+const textWithoutLabels = ({ id, displayName, formerly }) => searchText({ id, displayName, formerly })
+
 /**
  * Returns a test for the entities of the open registry. It takes the version that a list shows.
  * @param {string} text
@@ -68,13 +71,15 @@ export function matcher(text) {
     }
   })
   return (entity, shown, names = searchText(entity)) => {
-    const has = (/** @type {string} */ word) => names.includes(word) || entity.description?.toLowerCase().includes(word)
     let matchesAny = terms.length === 0
     for (let i = 0; i < terms.length;) {
       const { isLabel, word, name, version, owner, namesRegistry } = terms[i]
+      const searched = isLabel ? textWithoutLabels(entity) : names
+      const has = (/** @type {string} */ part) => searched.includes(part) || entity.description?.toLowerCase().includes(part)
       const isNamed = owner === entity.id || has(name ?? word)
       const matchesWord = version ? (isNamed && version === withoutV(shown)) || has(word) : isNamed
-      const length = isLabel ? labelLength(words.slice(i), entity) : Number(Boolean(matchesWord))
+      const labelWords = isLabel ? labelLength(words.slice(i), entity) : 0
+      const length = labelWords || (matchesWord ? 1 : 0)
       if (length === 0 && !namesRegistry) return false
       matchesAny ||= length > 0
       i += length || 1

@@ -58,7 +58,7 @@ func (s site) keepsNamesReadable() {
 func (s site) searchesAlikeEverywhere() {
 	s.apply(
 		client.Entity{ID: "gate", DisplayName: "Gate", CurrentVersion: "1.7.2", Labels: map[string]string{"crew": "team-1"}},
-		client.Entity{ID: "@dock/yard", DisplayName: "Yard", Description: "Stacks boxes", Labels: map[string]string{"crew": "team-10"}},
+		client.Entity{ID: "@dock/yard", DisplayName: "Yard", Description: "Stacks boxes if mode=tall", Labels: map[string]string{"crew": "team-10"}},
 		client.Entity{ID: "quay-api", DisplayName: "Quay Tracking", Labels: map[string]string{"crew": "Night Shift"}})
 	p := s.open("registry", nil)
 	tests := []struct {
@@ -69,6 +69,7 @@ func (s site) searchesAlikeEverywhere() {
 		{text: "crew=team-1", want: []string{"Gate"}},
 		{text: "crew=team"},
 		{text: "crew=Night Shift api", want: []string{"Quay Tracking"}},
+		{text: "mode=tall", want: []string{"Yard"}}, // no label
 		{text: "gate@1.7.2", want: []string{"Gate"}},
 		{text: "gate@1.7"},
 		{text: "@dock/yard@v1.0.0", want: []string{"Yard"}},
