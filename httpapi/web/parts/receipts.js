@@ -167,14 +167,18 @@ export async function readHistory(filter) {
 }
 
 /**
- * Brings a page up to date by reading only the transactions that are new. If history-keep has dropped some of the earlier
- * ones, or the page has a jump, it reads the whole page again.
+ * Brings a page up to date by reading only the transactions that are new. If history-keep has
+ * dropped some of the earlier ones, it reads the whole page again.
  * @param {HistoryPage} earlier @param {Record<string, any>} filter @returns {Promise<HistoryPage>}
  */
 export async function extendHistory(earlier, filter) {
   const known = earlier.transactions
-  if (known.length === 0 || earlier.jumps.length > 0) return readHistory(filter)
+  if (known.length === 0) return readHistory(filter)
   const added = await readHistory({ ...filter, after: known[0].revision }).catch(expired)
-  if (!added || added.jumps.length > 0 || added.oldestRevision > known[known.length - 1].revision) return readHistory(filter)
-  return { ...earlier, transactions: [...added.transactions, ...known].slice(0, pageSize) }
+  if (!added || added.oldestRevision > known[known.length - 1].revision) return readHistory(filter)
+  const transactions = [...added.transactions, ...known].slice(0, pageSize)
+  const start = transactions[pageSize - 1]?.revision ?? 0 // only a full page leaves jumps behind
+  const byFirst = new Map([...earlier.jumps, ...added.jumps].map((jump) => [jump.first, jump]))
+  const jumps = [...byFirst.values()].filter((jump) => jump.first > start)
+  return { ...earlier, transactions, jumps }
 }

@@ -32,6 +32,8 @@ export default class Edit extends View {
   #errors = []
   /** Whether the last write was a deletion that met a conflict. */
   #notDeleted = false
+  /** Whether a write is under way. Its outcome belongs to the open draft, which must then stay. */
+  #isWriting = false
 
   constructor() {
     super()
@@ -39,7 +41,7 @@ export default class Edit extends View {
   }
 
   connectedCallback() {
-    this.set({}) // after Back, the draft may have been saved or discarded
+    if (!this.#isWriting) this.set({}) // after Back, the draft may have been saved or discarded
     super.connectedCallback()
   }
 
@@ -88,11 +90,14 @@ export default class Edit extends View {
     this.#clearErrors()
     this.render()
     const save = { subject: [draft.isNew ? 'The creation of ' : 'The edit of ', el('bdi', {}, draft.fields.id)], isInDoubt: () => draft.doubt }
+    this.#isWriting = true
     try {
       await whileSaving(this.#fields, save, () => draft.save())
       if (this.isCurrent) leaveFor(draft.fields.id)
     } catch (error) {
       await this.#report(draft, /** @type {Error} */ (error))
+    } finally {
+      this.#isWriting = false
     }
     this.render()
     if (!this.#fields.focusError()) this.#problem.focus()
@@ -108,7 +113,8 @@ export default class Edit extends View {
       removes: true,
       writer: draft,
       act: async () => {
-        await draft.delete(version)
+        this.#isWriting = true
+        await draft.delete(version).finally(() => { this.#isWriting = false })
         if (this.isCurrent) leaveFor()
       },
       onConflict: () => {

@@ -6,7 +6,7 @@ import { readSteps } from '../data/feed.js'
 import { endOf, isDate } from '../data/points.js'
 import { compareVersions, hasContents, pointOf, releaseAt } from '../data/products.js'
 import { joinRenames } from '../data/renames.js'
-import { matcher, wholeValueHint } from '../data/search.js'
+import { matcher, ownersOfIds, wholeValueHint } from '../data/search.js'
 import { store } from '../data/store.js'
 import { byCause, changeList } from '../parts/changes.js'
 import { el, entities, entityLink, field, href, patch } from '../parts/dom.js'
@@ -78,6 +78,8 @@ function nowOf(id) {
 /** @extends {View<StateOfPoint>} */
 export class Snapshot extends View {
   filters = ['q']
+  /** The cached search result and its inputs. */
+  #found = { inputs: '', versions: /** @type {State['versions']} */ ([]) }
   #title = el('div', { class: 'title' })
   #summary = el('p', { class: 'count' })
   #notice = el('div')
@@ -100,12 +102,23 @@ export class Snapshot extends View {
     return { ...state, release }
   }
 
+  /** Searches again if the text or what it is about has changed. @param {string} q */
+  #find(q) {
+    const inputs = JSON.stringify([q, ownersOfIds(q)])
+    if (this.dirty() || this.#found.inputs !== inputs) {
+      const matches = matcher(q)
+      const all = this.data?.versions ?? []
+      const versions = all.filter(({ entityId: id, version }) => !q || matches({ ...store.entities.get(id), id }, version))
+      this.#found = { inputs, versions }
+    }
+    return this.#found.versions
+  }
+
   render() {
     const { data, query: { point, q = '' } } = this
     patch(this.#title, el('h2', {}, 'Registry snapshot'),
       data && point && el('div', { class: 'actions' }, el('a', { class: 'button', href: href('compare', { from: point }) }, 'Compare with now')))
-    const matches = matcher(q)
-    const versions = data?.versions.filter(({ entityId: id, version }) => !q || matches({ ...store.entities.get(id), id }, version)) ?? []
+    const versions = this.#find(q)
     patch(this.#summary, data && [emptyNote(point, data.revision) || [`${entities(versions.length)} at `, revisionLink(data.revision)],
       el('small', {}, dateNote(point) || caveat(data.release, data)), el('small', {}, versions.length === 0 && wholeValueHint(q))])
     patch(this.#notice, data?.release && contentsNotice([data.release]))

@@ -39,7 +39,7 @@ export class Registry extends View {
   /** Searches again if the query or what it is about has changed. */
   #find() {
     const { q = '' } = this.query
-    const inputs = JSON.stringify([ownersOfIds(q), q.includes('@') && store.revision]) // a bump keeps the index
+    const inputs = JSON.stringify([ownersOfIds(q), /\S@/.test(q) && store.revision]) // a bump keeps the index
     if (this.#found.index !== store.index || this.#found.query !== this.query || this.#found.inputs !== inputs) {
       const matches = matcher(q)
       const all = { type: '', title: 'All', entities: /** @type {Entity[]} */ ([]) }

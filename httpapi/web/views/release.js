@@ -83,7 +83,7 @@ export class ReleaseView extends View {
     const [first] = r.reserved
     const mayReuse = !commits && !r.release?.uploads?.length
     // The cluster knows of a job only through its lease, and "tesd reserve" takes none.
-    const checked = r.release || r.jobStatus ? 'nothing was published' : 'no job is running and nothing was published'
+    const checked = r.release || r.jobStatus === 'running' ? 'nothing was published' : 'no job is running and nothing was published'
     const route = `reservations/${r.reservation}/${command}`
     const path = api.path(route)
     const flags = (/** @type {boolean} */ reuse) => (reuse ? { reuse } : {})
@@ -203,7 +203,7 @@ function verdict(r) {
       return say([failure, 'It was abandoned. Its versions were not freed, so later bumps skip them.'],
         r.release ? 'Nothing. Running its job again would still finish it.' : 'Nothing. You can still commit it if its versions were published, or else free them.')
     case 'reverted':
-      return say('It was released, and reverted later.', 'Nothing.')
+      return say('It was released, and later reverted in whole or in part.', 'Nothing. The page of each version says whether it was withdrawn.')
     default:
       return say('All its versions are released.', 'Nothing.')
   }

@@ -63,7 +63,7 @@ export class TransactionView extends View {
     field('Reason for the revert', this.#reason),
     el('label', { class: 'check' }, this.#rest, 'Skip entities that have changed since'),
     this.#reuseLabel)
-  #taken = el('p', { class: 'quiet' }, 'The reverted versions stay allocated, so later bumps skip them.')
+  #taken = el('p', { class: 'quiet' }, 'The withdrawn versions stay allocated, so later bumps skip them.')
   #revert = el('section', { class: 'form', 'aria-label': 'Revert', hidden: true }, this.#options, this.#taken, this.#preview)
 
   constructor() {

@@ -75,7 +75,7 @@ func TestPageOfAnEmptyNode(t *testing.T) {
 	p.until(`$$("tes-preview a").some((a) => a.textContent === "Show entity" && /^#.entity.*entity=shop$/.test(a.hash))`)
 	p.click("main", "Show transaction")
 	p.click("main", "Revert…")
-	const taken = "The reverted versions stay allocated, so later bumps skip them."
+	const taken = "The withdrawn versions stay allocated, so later bumps skip them."
 	p.want("[aria-label=Revert] > p", taken)
 	p.click("main", "Nothing was published")
 	p.wantNone("[aria-label=Revert] > p")

@@ -39,6 +39,10 @@ func (s site) freesNoVersionOfAJob() {
 	s.cluster.Run("release", "--registry", "jobs", "minor", "charts", "--", "false") // revisions 2 and 3
 	p := s.open("releases", nil)
 	p.want(".card .tag", "failed")
+	s.visit(p, "release?reservation=2")
+	p.click("main", "Abandon")
+	p.wantPart("dialog[open]", "I have checked that no job is running and nothing was published")
+	p.click("dialog[open]", "Cancel")
 
 	reserved, err := s.api.Reserve(s.t.Context(), client.BumpRequest{EntityID: "cli", Scope: client.Major})
 	s.must(reserved, err)

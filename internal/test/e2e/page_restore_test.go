@@ -25,8 +25,13 @@ func TestPageMarksARestore(t *testing.T) {
 	// The mark is there before the next transaction, which then stands above it.
 	p := newTab(t, browser, c.Nodes[0].URL+"/#/history")
 	p.want(".history :is(.kind, strong)", mark, "Bump", "Creation")
+	p.eval("performance.clearResourceTimings()")
 	run(t, c, "bump", "major", "app")
 	p.want(".history :is(.kind, strong)", "Bump", mark, "Bump", "Creation")
+	// The page has read only the new receipt.
+	const reads = `performance.getEntriesByType("resource").filter((r) => r.name.includes("receipts=true"))`
+	p.until(reads + `.some((r) => r.name.includes("after=2"))`)
+	p.until(reads + `.every((r) => r.name.includes("after="))`)
 	p.wantNone(".count")
 	p.checkOnPhoneAndDesktop()
 

@@ -72,11 +72,32 @@ func (s site) reportsASlowSave() {
 	p.checkOnPhoneAndDesktop()
 	p.click("#outcomes", "Return to it")
 	p.until(`$$("#field-parentVersionId")[0]?.value === "nobody"`)
+	p.until(`document.activeElement === $("main")`)
 
 	p.fill("#field-parentVersionId", "platform")
 	leaveWhileSaving("tes-edit")
 	p.want("#outcomes p", "The edit of cli was applied.")
 	p.click("#outcomes", "Dismiss")
+
+	// A user who is back before the save ends sees its conflict in the form.
+	s.visit(p, "edit?entity=charts")
+	p.fill("#field-displayName", "Plots")
+	<-arrived
+	p.click("nav", "History")
+	p.want("main h2", "History")
+	p.eval("history.back()")
+	p.until(`$$("tes-edit form")[0]?.hidden === false`)
+	s.tesd("label", "charts", "owner=design")
+	proceed <- struct{}{}
+	p.wantPart("tes-edit .problem", "Someone else changed this entity in the meantime.")
+	p.until(`document.activeElement === $("tes-edit .problem")`)
+
+	// "Return to it" leads to the notice of a conflict.
+	s.tesd("label", "charts", "owner=web")
+	p.click("tes-edit", "Save")
+	leaveWhileSaving("tes-edit")
+	p.click("#outcomes", "Return to it")
+	p.until(`document.activeElement.matches("tes-edit .problem")`)
 
 	s.visit(p, "bump?entity=charts")
 	p.click("tes-preview", "Bump 1")
