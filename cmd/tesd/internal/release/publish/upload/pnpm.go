@@ -91,12 +91,12 @@ func (p pnpm) rejection(ctx context.Context, to index, isNew func() bool) string
 	if !p.signsLikeNPM(ctx) {
 		return ""
 	}
-	return npm{p.nodePackage}.rejection(ctx, to, isNew)
+	return npm(p).rejection(ctx, to, isNew)
 }
 
 func (p pnpm) inspect(ctx context.Context, i *inspection) {
 	if p.isKnownToUseNPM(ctx) {
-		npm{p.nodePackage}.inspect(ctx, i)
+		npm(p).inspect(ctx, i)
 	} else {
 		p.nodePackage.inspect(ctx, i)
 	}
@@ -239,7 +239,7 @@ func (p pnpm) upload(ctx context.Context, files []string, o Options) error {
 		c = allowingArchive(c)
 	}
 	if p.signsLikeNPM(ctx) {
-		c.args = append(c.args, npm{p.nodePackage}.accessFlags(ctx)...)
+		c.args = append(c.args, npm(p).accessFlags(ctx)...)
 	}
 	return p.publishOrAsk(ctx, o, c)
 }
