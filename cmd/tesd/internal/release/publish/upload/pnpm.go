@@ -126,14 +126,14 @@ func (p pnpm) viewAgain(ctx context.Context, selector string, fields []string) (
 		return "", err
 	}
 	output, err := p.viewWithNPM(ctx, index{address: withoutLogin(x.address)}, selector, fields)
+	if err == nil || failedWith(err, nodeOtherVersions) {
+		return output, err
+	}
 	if failedWith(err, nodeAbsent) {
 		err = errors.New(err.Error()) // pnpm has found the package, so this must not count as absent
 	}
-	if err != nil && !failedWith(err, nodeOtherVersions) {
-		return "", fmt.Errorf(`the dist-tag "latest" of %s names no listed version, so only npm can list the versions. `+
-			`Set that dist-tag, or install npm and give it the login in .npmrc: %w`, p.Name, err)
-	}
-	return output, err
+	return "", fmt.Errorf(`the dist-tag "latest" of %s names no listed version, so only npm can list the versions. `+
+		`Set that dist-tag, or install npm and give it the login in .npmrc: %w`, p.Name, err)
 }
 
 // viewAll needs a pnpm that leaves the question to npm.
