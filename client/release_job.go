@@ -46,7 +46,8 @@ func (r *Run) abandonJob(ctx context.Context, o ReleaseOptions, failed error) er
 
 	hasNoLeases := errors.Is(e.AbandonErr, ErrInvalid) // the cluster is below feature level 12
 	// The cluster takes a resent reserve for a second run. Without a key, there can be none.
-	mayStillFree := o.Reuse && o.Key == "" && !e.Reusable && e.AbandonErr == nil && !maybePublished(ctx, &r.Reserved, failed)
+	wasKept := !e.Reusable && e.AbandonErr == nil
+	mayStillFree := wasKept && o.Reuse && o.Key == "" && !maybePublished(ctx, &r.Reserved, failed)
 	if hasNoLeases || mayStillFree {
 		return r.client.abandonRelease(ctx, &r.Reserved, AbandonRequest{}, o, failed)
 	}

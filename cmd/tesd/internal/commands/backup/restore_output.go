@@ -282,8 +282,10 @@ func writeRedoCommands(p *cli.Page, u *fsm.Undone) {
 // belong to one entity. Its highest version gets a command of its own, because a revert takes back
 // a whole record, and the latest release should stay revertible.
 func firstRecord(list []fsm.UndoneVersion) []fsm.UndoneVersion {
-	const limit = 1000                             // keeps a command well below the 128 KiB that Linux allows for "sh -c"
-	isAlike := func(a, b fsm.UndoneVersion) bool { // a version without a date would get that of the first
+	const limit = 1000 // keeps a command well below the 128 KiB that Linux allows for "sh -c"
+
+	// A version without a date would get that of the first.
+	isAlike := func(a, b fsm.UndoneVersion) bool {
 		return a.RegistryID == b.RegistryID && a.EntityID == b.EntityID && (a.ReleasedAt == 0) == (b.ReleasedAt == 0)
 	}
 	last := 0
