@@ -232,7 +232,7 @@ func TestAction(t *testing.T) {
 	finish := r.background(release, "started")
 	release.Process.Signal(syscall.SIGTERM)
 	finish(143, "canceled")
-	r.want(r.shell("tesd reservations --all --entity b --identity github"), 0, "abandoned")
+	r.want(r.shell("tesd reservations --all --entity b --identity github"), 0, "failed")
 }
 
 // TestActionChoosesItsSource checks that the action downloads tesd for a release tag or from a named mirror, and

@@ -12,6 +12,7 @@ import (
 	"strconv"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/rogpeppe/go-internal/testscript"
 	"github.com/rogpeppe/go-internal/txtar"
@@ -85,6 +86,7 @@ func runCheckoutScripts(t *testing.T, dir string) {
 			e.Values["init"] = newInitSample(dir)
 			e.Setenv("TESD_REGISTRY", "ui")
 			e.Setenv("TESD", commandName)
+			e.Setenv("LEVEL11", newNodeAtLevel(tb, 11, time.Now))
 			e.Setenv("JOB", filepath.Join(e.WorkDir, "job.sh"))
 			e.Setenv("CR", "\r")
 			e.Setenv("BOM", "\ufeff")

@@ -64,7 +64,7 @@ func TestScripts(t *testing.T) {
 			e.Values["fake"] = up
 			e.Values["test"] = e.T().(scriptTest).T
 			e.Setenv("EMPTY", clienttest.New(tb, clienttest.WithClock(noon)).URL)
-			e.Setenv("LEVEL10", newNodeAtLevel(tb, fsm.GuardLevel))
+			e.Setenv("LEVEL10", newNodeAtLevel(tb, fsm.GuardLevel, noon))
 			e.Setenv("TESD", commandName)
 			e.Setenv("UP", up.URL)
 			e.Setenv("DOWN", "http://"+down.LocalAddr().String())
