@@ -79,14 +79,15 @@ func (r Registry) Lost(revision uint64) bool { return r.Skipped(revision) && r.S
 type Jump struct{ First, Last uint64 }
 
 // Jumps returns the jumps that follow a kept transaction and reach into the revisions above after,
-// up to and including until. The newest one need not have a transaction above it yet.
+// up to and including until. A jump counts once a transaction stands above it, so that the history
+// changes only with the revision.
 func (r Registry) Jumps(after, until uint64) (jumps []Jump) {
 	h := &r.registry.history
-	for i := h.Find(after); i <= len(h.Full); i++ { // revisions skip only between blocks
-		first, next := h.At(i).First+uint64(h.At(i).Count), r.state.nextRevision(r.registry)
-		if i < len(h.Full) {
-			next = h.At(i + 1).First
+	for i := h.Find(after); i < len(h.Full); i++ { // revisions skip only between blocks
+		if h.At(i+1).Count == 0 {
+			break
 		}
+		first, next := h.At(i).First+uint64(h.At(i).Count), h.At(i+1).First
 		if first < next && first > r.registry.oldest && after < next-1 && first <= until {
 			jumps = append(jumps, Jump{First: first, Last: next - 1})
 		}

@@ -56,7 +56,6 @@ func (c *call) history(r fsm.Registry, p page) (*response, error) {
 	if jumps := p.jumps(r); jumps != nil {
 		list, _ := json.Marshal(jumps) // it has only numbers
 		tail += `,"jumps":` + string(list)
-		c.etagVariant = fmt.Sprint(jumps[len(jumps)-1].Last) // a rollback adds one without a transaction
 	}
 	if c.clientHas(r.Revision()) {
 		return notModified(), nil
@@ -75,7 +74,7 @@ func (c *call) history(r fsm.Registry, p page) (*response, error) {
 	}.page(c)
 }
 
-// jumps returns those of the period. Without until, that includes one after the last transaction.
+// jumps returns those of the period.
 func (p *page) jumps(r fsm.Registry) (jumps []client.Jump) {
 	until := uint64(noRevision)
 	if p.until != nil {

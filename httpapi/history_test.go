@@ -8,8 +8,8 @@ import (
 	"github.com/tesd/tesd/fsm"
 )
 
-// TestHistoryMarksARollback checks that the history has the jump of a rollback at once, although
-// the revision and the cluster's id stay the same, and that only the periods around it have it.
+// TestHistoryMarksARollback checks that the history stays as it was until a transaction follows
+// the jump of a rollback, and that only the periods around it then have it.
 func TestHistoryMarksARollback(t *testing.T) {
 	node := newFakeNode(keepAll)
 	h := startEmpty(t, node)
@@ -25,15 +25,15 @@ func TestHistoryMarksARollback(t *testing.T) {
 	}
 	put("first")
 	put("second")
-	before := h.get("/version/history").header.Get("ETag")
+	before := string(h.get("/version/history").body)
 
 	// The lost state had jumped to 1000, so this one continues from there.
 	rollback := fsm.Command{Actor: fsm.System.Actor, Grant: fsm.System.Grant, Op: fsm.Rollback{FirstRevision: 1000, Reason: "rolled back"}}
 	if _, err := node.Propose(t.Context(), rollback); err != nil {
 		t.Fatal(err)
 	}
-	if r := h.get("/version/history", "If-None-Match: "+before); r.status != 200 {
-		t.Errorf("a conditional read after the rollback has the status %d, want 200", r.status)
+	if after := string(h.get("/version/history").body); after != before {
+		t.Errorf("at the same revision, the history was\n%s\nand is now\n%s", before, after)
 	}
 	if r := h.post("/version/unfreeze", "{}"); r.status != 200 {
 		t.Fatalf("unfreezing: %s", r.body)

@@ -22,9 +22,9 @@ func TestPageMarksARestore(t *testing.T) {
 	wipeAndRestore(t, c, c.Nodes[0], file)
 	const mark = "The cluster was restored or rolled back after revision 2."
 
-	// The mark is there before the next transaction, which then stands above it.
+	// The mark comes with the next transaction, which stands above it.
 	p := newTab(t, browser, c.Nodes[0].URL+"/#/history")
-	p.want(".history :is(.kind, strong)", mark, "Bump", "Creation")
+	p.want(".history :is(.kind, strong)", "Bump", "Creation")
 	p.eval("performance.clearResourceTimings()")
 	run(t, c, "bump", "major", "app")
 	p.want(".history :is(.kind, strong)", "Bump", mark, "Bump", "Creation")
