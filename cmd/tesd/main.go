@@ -105,6 +105,7 @@ TESD_ENDPOINTS, or to that local cluster by default.`,
 	)
 	group("Release:",
 		releasetool.Init(a),
+		releasetool.Changeset(a),
 		releasetool.Plan(a),
 		releasetool.Publish(a),
 		graceful(reservation.Release(a)),

@@ -117,7 +117,7 @@ func TestWrongArguments(t *testing.T) {
 		case "release":
 			refuse("put -- before the command: tesd release minor x -- make 'a b'", "minor", "x", "make", "a b")
 			refuse("-- <COMMAND> is missing", "minor", "x", "--")
-		case "plan", "publish":
+		case "changeset", "plan", "publish":
 			refuse("PACKAGE=SCOPE is empty", "x", "x", "")
 		case "record":
 			refuse("name an entity and its versions, or pass --tags", "x")

@@ -215,7 +215,7 @@ func checkCoverage(ctx context.Context, r *cli.Remote, o checkout.Options, since
 	advice := `Give a commit a title such as "fix: ...", or "chore: ..." if it needs no release.`
 	if coverage.ByChangesets {
 		source = "changeset"
-		advice = `Run "changeset add", or "changeset add --empty" if no release is needed.`
+		advice = `Run "tesd changeset", or "tesd changeset --empty" if no release is needed.`
 	}
 	err = r.Print(r.Format, coverage, func(page *cli.Page) {
 		if len(coverage.Changed) == 0 {

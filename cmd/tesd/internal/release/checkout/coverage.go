@@ -24,9 +24,18 @@ func CheckCoverage(ctx context.Context, o Options, since string) (*plan.Coverage
 	if err != nil {
 		return nil, err
 	}
+	return c.coverage(ctx, pr, bases, nil)
+}
+
+// coverage checks what HEAD adds to its merge bases, as if the given changes were committed too.
+func (c *Checkout) coverage(ctx context.Context, pr *plan.Project, bases []string, uncommitted []git.Change) (_ *plan.Coverage, err error) {
 	r := plan.NewPullRequest(pr, bases)
 	if r.Files, err = c.readFiles(ctx, r.Diffs(), git.DiffOptions{}); err != nil {
 		return nil, err
+	}
+	whole := r.Diffs()[0]
+	for _, change := range uncommitted {
+		r.Files[whole] = append(r.Files[whole], plan.FileChange{Path: change.Path})
 	}
 	if pr.Changesets != nil {
 		c.Warn(c.checkChangesetFolder(pr.Workspace, pr.Changesets.Dir))
