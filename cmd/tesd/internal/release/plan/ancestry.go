@@ -20,6 +20,9 @@ type Commit struct {
 	imported *Import // set by [Ancestry.FindImports] if the commit comes from another repository
 }
 
+// Parsed returns what the message of a commit says, or nil for a release commit.
+func (c *Commit) Parsed() *intent.Commit { return c.Intent }
+
 // Follows reports whether c is other, or is newer by the order of [Ancestry.Commits], even on a parallel branch.
 func (c *Commit) Follows(other *Commit) bool { return c.position <= other.position }
 

@@ -35,22 +35,22 @@ func (a *Ancestry) isRevertedAfter(c, since *Commit) bool {
 // originalsOf returns the commits that a commit says it reverts, as in "This reverts commit ID". An id that names no
 // older commit of HEAD gives nil in the list. A rebase changes ids, so the title in `Revert "TITLE"` is the fallback.
 func (a *Ancestry) originalsOf(c *Commit) (originals []*Commit) {
-	if c.Intent == nil {
+	if c.Parsed() == nil {
 		return nil
 	}
-	for _, id := range c.Intent.Reverts {
+	for _, id := range c.Parsed().Reverts {
 		original := a.find(id)
 		if original != nil && original.Follows(c) { // a commit cannot revert a later one
 			original = nil
 		}
 		originals = append(originals, original)
 	}
-	titleCanHelp := c.Intent.RevertsTitle != "" && len(originals) <= 1 // a title names only one commit
+	titleCanHelp := c.Parsed().RevertsTitle != "" && len(originals) <= 1 // a title names only one commit
 	if !titleCanHelp || cmp.Or(originals...) != nil {
 		return originals
 	}
-	for _, other := range a.named(c.Intent.RevertsTitle) {
-		if !other.Follows(c) && slices.Contains(other.titles(), intent.TitleKey(c.Intent.RevertsTitle)) {
+	for _, other := range a.named(c.Parsed().RevertsTitle) {
+		if !other.Follows(c) && slices.Contains(other.titles(), intent.TitleKey(c.Parsed().RevertsTitle)) {
 			return []*Commit{other}
 		}
 	}
@@ -60,11 +60,11 @@ func (a *Ancestry) originalsOf(c *Commit) (originals []*Commit) {
 // titles returns the key of a commit's title. A merge also has the conventional title of its pull request, which a
 // forge puts into the body, and quotes when it reverts that pull request.
 func (c *Commit) titles() []string {
-	mergesPull := c.isMerge() && c.Intent.Pull != ""
-	if mergesPull && len(c.Intent.Sources) == 1 {
-		return []string{intent.TitleKey(c.Intent.Title), intent.TitleKey(c.Intent.Sources[0])}
+	mergesPull := c.isMerge() && c.Parsed().Pull != ""
+	if mergesPull && len(c.Parsed().Sources) == 1 {
+		return []string{intent.TitleKey(c.Parsed().Title), intent.TitleKey(c.Parsed().Sources[0])}
 	}
-	return []string{intent.TitleKey(c.Intent.Title)}
+	return []string{intent.TitleKey(c.Parsed().Title)}
 }
 
 // named returns the commits that have a title, or whose pull request has that title or a number such as "#12", newest first.
@@ -72,10 +72,10 @@ func (a *Ancestry) named(name string) []*Commit {
 	if a.byName == nil {
 		a.byName = make(map[string][]*Commit)
 		for _, c := range a.Commits {
-			if c.Intent == nil {
+			if c.Parsed() == nil {
 				continue
 			}
-			for _, key := range slices.Compact(append(c.titles(), intent.TitleKey(c.Intent.PullTitle), "#"+c.Intent.Pull)) {
+			for _, key := range slices.Compact(append(c.titles(), intent.TitleKey(c.Parsed().PullTitle), "#"+c.Parsed().Pull)) {
 				if key != "" && key != "#" {
 					a.byName[key] = append(a.byName[key], c)
 				}

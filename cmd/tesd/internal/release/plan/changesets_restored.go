@@ -55,7 +55,7 @@ func (p *planner) consumesChangesets(c *Commit, b *Base) bool {
 	}
 	written := cmp.Or(b.Changelog.Path, b.versionFile())
 	isWritten := func(f FileChange) bool { return f.Path == written }
-	isRevert := c.Intent.Reverts != nil // it can edit the same files, but releases nothing
+	isRevert := c.Parsed().Reverts != nil // it can edit the same files, but releases nothing
 	return !isRevert && slices.ContainsFunc(p.changes.Files[c.Diff()], isWritten)
 }
 

@@ -61,7 +61,7 @@ func (j *judge) dropOutdatedFooters(verdicts []*verdict) {
 // hasBreak reports whether a commit that counts for a release marks or announces a break.
 func (v *verdict) hasBreak() bool {
 	isMarked := slices.ContainsFunc(v.changes, func(c intent.Change) bool { return c.Breaking })
-	isAnnounced := v.Intent != nil && v.Intent.UncountedBreak != ""
+	isAnnounced := v.Parsed() != nil && v.Parsed().UncountedBreak != ""
 	return v.counts() && !v.base.Excluded && (isMarked || isAnnounced)
 }
 
@@ -73,12 +73,12 @@ func (ch *checker) checkBreaks() {
 	var breaks []Break
 	run := ch.run.byBase()
 	for _, c := range ch.changes.Work.commits {
-		if c.Intent == nil || c.Intent.UncountedBreak == "" {
+		if c.Parsed() == nil || c.Parsed().UncountedBreak == "" {
 			continue
 		}
 		for _, b := range ch.countsFor(c.Commit) {
 			if r := run[b]; r != nil && ch.MayHideBreak(r) {
-				breaks = append(breaks, Break{r, fmt.Sprintf("commit %.7s has %.80q", c.ID, c.Intent.UncountedBreak)})
+				breaks = append(breaks, Break{r, fmt.Sprintf("commit %.7s has %.80q", c.ID, c.Parsed().UncountedBreak)})
 			}
 		}
 	}

@@ -90,15 +90,15 @@ func (w *Work) checkRoot(isAfter func(*cutoff) bool) error {
 // hasChanges reports whether a commit can stand for a change. A release commit cannot. Nor can a merge with a title
 // such as "Merge branch 'topic'", because the commits that it brings in count by themselves.
 func (c *Commit) hasChanges() bool {
-	if c.Intent == nil {
+	if c.Parsed() == nil {
 		return false
 	}
 	describesChange := func(change intent.Change) bool { return change.Type != "" || change.StartsRelease() }
-	return !c.isMerge() || slices.ContainsFunc(c.Intent.Changes, describesChange)
+	return !c.isMerge() || slices.ContainsFunc(c.Parsed().Changes, describesChange)
 }
 
 // isUnderstood reports whether a commit stands for a change, and its message says what kind of change that is.
-func (c *Commit) isUnderstood() bool { return c.hasChanges() && c.Intent.Understood }
+func (c *Commit) isUnderstood() bool { return c.hasChanges() && c.Parsed().Understood }
 
 // Diffs returns the diffs whose files [Work.Assign] needs, with renames.
 func (w *Work) Diffs() []Diff {
@@ -164,7 +164,7 @@ func (w *Work) findPackages(files map[Diff][]FileChange, old OldFiles) {
 			continue
 		}
 		if c.isEmpty {
-			c.packages = w.Layout.packagesOfEmpty(w.firstOriginal(c.Commit).Intent, whole)
+			c.packages = w.Layout.packagesOfEmpty(w.firstOriginal(c.Commit).Parsed(), whole)
 		} else {
 			c.packages = w.packagesOf(c.Commit, files[c.Diff()])
 		}

@@ -107,7 +107,7 @@ func (w *Work) findSameTitles() {
 		if c.newTo == nil || len(c.Parents) != 1 {
 			continue
 		}
-		if title := c.Intent.Changes[0]; title.Heading != "" { // otherwise it gives no note
+		if title := c.Parsed().Changes[0]; title.Heading != "" { // otherwise it gives no note
 			byTitle[title.Key()] = append(byTitle[title.Key()], c.Commit)
 		}
 	}
@@ -206,7 +206,7 @@ func (j *judge) matchReleased(late *lateBranches) (matches []match) {
 func (j *judge) indexReleased(commits []*Commit) (byLines map[uint64]*Commit, byID map[string]*Commit) {
 	byLines, byID = make(map[uint64]*Commit), make(map[string]*Commit)
 	for _, c := range slices.Backward(commits) {
-		if c.Intent == nil || j.revertedBy[c] != nil {
+		if c.Parsed() == nil || j.revertedBy[c] != nil {
 			continue
 		}
 		key := j.fingerprints[c.Diff()].key()
@@ -217,7 +217,7 @@ func (j *judge) indexReleased(commits []*Commit) (byLines map[uint64]*Commit, by
 			byLines[key] = c
 		}
 		byID[c.ID] = c
-		for _, id := range c.Intent.Copies {
+		for _, id := range c.Parsed().Copies {
 			byID[id] = c
 		}
 	}
@@ -230,18 +230,18 @@ func (j *judge) confirmsCopy(c, other *Commit) bool {
 	if j.fingerprints[c.Diff()] == j.fingerprints[other.Diff()] {
 		return true
 	}
-	return c.Intent != nil && slices.ContainsFunc(c.Intent.Changes, func(change intent.Change) bool {
-		return slices.ContainsFunc(other.Intent.Changes, change.HasSameTitle)
+	return c.Parsed() != nil && slices.ContainsFunc(c.Parsed().Changes, func(change intent.Change) bool {
+		return slices.ContainsFunc(other.Parsed().Changes, change.HasSameTitle)
 	})
 }
 
 // pickedFrom returns the id of the original that "git cherry-pick -x" has named in a commit, or "". A squash has none,
 // because such a line describes only one of its commits.
 func (c *Commit) pickedFrom() string {
-	if c.Intent == nil || c.Intent.IsSquash || len(c.Intent.Copies) == 0 {
+	if c.Parsed() == nil || c.Parsed().IsSquash || len(c.Parsed().Copies) == 0 {
 		return ""
 	}
-	return c.Intent.Copies[0]
+	return c.Parsed().Copies[0]
 }
 
 // unreleasedCopies returns the unreleased commits that are copies of an older unreleased one, each with that one. For

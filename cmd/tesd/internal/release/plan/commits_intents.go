@@ -29,12 +29,12 @@ func (m merges) origin(c *Commit, links changelog.Links) changelog.Origin {
 	if c.imported != nil { // its numbers are those of another repository
 		return o
 	}
-	if c.Intent != nil {
-		o.Pull, o.Closes, o.URLs = linkedPull(c.Intent, links), c.Intent.Closes, c.Intent.URLs
+	if c.Parsed() != nil {
+		o.Pull, o.Closes, o.URLs = linkedPull(c.Parsed(), links), c.Parsed().Closes, c.Parsed().URLs
 	}
 	for merge := m.mergeOf[c]; merge != nil && o.Pull == ""; merge = m.mergeOf[merge] {
-		if merge.Intent != nil {
-			o.Pull = linkedPull(merge.Intent, links)
+		if merge.Parsed() != nil {
+			o.Pull = linkedPull(merge.Parsed(), links)
 		}
 	}
 	return o

@@ -34,18 +34,18 @@ func (a *Ancestry) pairsOf(c *Commit) (pairs []*pair) {
 		}
 	}
 	var byID, byNumber []*Commit
-	for _, id := range c.Intent.Reverts {
+	for _, id := range c.Parsed().Reverts {
 		byID = append(byID, a.find(id))
 	}
 	propose(byID...)
 	if pairs != nil {
 		return pairs
 	}
-	for _, number := range c.Intent.RevertsPulls {
+	for _, number := range c.Parsed().RevertsPulls {
 		byNumber = append(byNumber, cmp.Or(a.named("#"+number)...))
 	}
 	propose(byNumber...)
-	for _, original := range a.named(c.Intent.RevertsTitle) {
+	for _, original := range a.named(c.Parsed().RevertsTitle) {
 		propose(original)
 	}
 	return pairs
@@ -53,7 +53,7 @@ func (a *Ancestry) pairsOf(c *Commit) (pairs []*pair) {
 
 // saysRevert reports whether the message of a commit names something that the commit reverts.
 func (c *Commit) saysRevert() bool {
-	return c.Intent != nil && (c.Intent.Reverts != nil || c.Intent.RevertsPulls != nil || c.Intent.RevertsTitle != "")
+	return c.Parsed() != nil && (c.Parsed().Reverts != nil || c.Parsed().RevertsPulls != nil || c.Parsed().RevertsTitle != "")
 }
 
 // addPairs adds the pairs of a commit. It goes on with the originals, even released ones, which can be reverts too.
@@ -83,7 +83,7 @@ func (w *Work) narrow(revert *Commit) (kept []*pair) {
 		if len(p.trails) == 0 {
 			return []*pair{p}
 		}
-		isBest := i == 0 && (revert.Intent.Reverts != nil || revert.Intent.RevertsTitle != "")
+		isBest := i == 0 && (revert.Parsed().Reverts != nil || revert.Parsed().RevertsTitle != "")
 		if isBest || sharesFile && len(kept) < maxPairs {
 			kept = append(kept, p)
 		}

@@ -13,7 +13,7 @@ import (
 // empty commit "feat(ui): x" has neither files nor a scope, so only that original shows its package.
 func (w *Work) firstOriginal(c *Commit) *Commit {
 	originals := w.ancestry.originalsOf(c)
-	if len(originals) != 1 || originals[0] == nil || originals[0].Intent == nil {
+	if len(originals) != 1 || originals[0] == nil || originals[0].Parsed() == nil {
 		return c
 	}
 	return w.firstOriginal(originals[0])
@@ -72,11 +72,11 @@ func (j *judge) restoredChanges(c *Commit, pkg *Package) (changes []intent.Chang
 			if restored := j.restoredChanges(first, pkg); restored != nil {
 				changes = addChanges(changes, restored)
 			} else if first.isUnderstood() {
-				changes = addChanges(changes, first.Intent.Changes)
+				changes = addChanges(changes, first.Parsed().Changes)
 			}
 		}
 	}
-	own := c.Intent.Changes
+	own := c.Parsed().Changes
 	if onlyRestores {
 		own = c.besidesRevert()
 	}
@@ -92,7 +92,7 @@ func (j *judge) restoredChanges(c *Commit, pkg *Package) (changes []intent.Chang
 func (w *Work) reappliesMissing(c *Commit) bool {
 	undone := cmp.Or(w.ancestry.pairsOf(c)...)
 	if undone == nil { // only the title tells whether the missing commit was a revert
-		return c.saysRevert() && strings.HasPrefix(strings.ToLower(c.Intent.RevertsTitle), "revert")
+		return c.saysRevert() && strings.HasPrefix(strings.ToLower(c.Parsed().RevertsTitle), "revert")
 	}
 	for _, revert := range w.merges.withBrought(undone.originals()...) {
 		if !revert.saysRevert() || revert.isMerge() {
@@ -211,7 +211,7 @@ func (j *judge) keepRemaining(verdicts []*verdict, set counted) {
 
 // besidesRevert returns the changes that a squash lists in addition to a revert.
 func (c *Commit) besidesRevert() []intent.Change {
-	return slices.DeleteFunc(slices.Clone(c.Intent.Changes), describesRevert)
+	return slices.DeleteFunc(slices.Clone(c.Parsed().Changes), describesRevert)
 }
 
 // describesRevert reports whether a change of a revert is about the revert itself, as its title is, which has no source.

@@ -61,7 +61,7 @@ func newJudge(w *Work, changes *Changes) *judge {
 	}
 	for _, c := range w.ancestry.Commits {
 		if c.isSquash() {
-			first := c.Intent.Sources[0]
+			first := c.Parsed().Sources[0]
 			j.squashes[first] = append(j.squashes[first], c)
 		}
 		j.addRevert(c, changes)
@@ -157,18 +157,18 @@ func (j *judge) changesOf(c *Commit, pkg *Package) []intent.Change {
 	}
 	earlier := j.earlierSquash(c)
 	if earlier == nil {
-		return c.Intent.Changes
+		return c.Parsed().Changes
 	}
-	old := earlier.Intent.Sources
-	added := c.Intent.Sources[len(old):]
-	return slices.DeleteFunc(slices.Clone(c.Intent.Changes), func(change intent.Change) bool {
+	old := earlier.Parsed().Sources
+	added := c.Parsed().Sources[len(old):]
+	return slices.DeleteFunc(slices.Clone(c.Parsed().Changes), func(change intent.Change) bool {
 		return slices.Contains(old, change.Source) && !slices.Contains(added, change.Source)
 	})
 }
 
 // isSquash reports whether a commit is no merge, but lists the titles of other commits in its body.
 func (c *Commit) isSquash() bool {
-	return c.Intent != nil && len(c.Parents) == 1 && c.Intent.Sources != nil
+	return c.Parsed() != nil && len(c.Parents) == 1 && c.Parsed().Sources != nil
 }
 
 // earlierSquash returns the last squash of the branch that c squashes again, or nil. A forge then lists the old commits
@@ -177,17 +177,17 @@ func (j *judge) earlierSquash(c *Commit) *Commit {
 	if !c.isSquash() {
 		return nil
 	}
-	listed := c.Intent.Sources
+	listed := c.Parsed().Sources
 	for _, earlier := range j.squashes[listed[0]] {
 		if earlier.Follows(c) || j.revertedBy[earlier] != nil { // reverted work counts again
 			continue
 		}
-		old := earlier.Intent.Sources
+		old := earlier.Parsed().Sources
 		if len(old) > len(listed) || !slices.Equal(old, listed[:len(old)]) {
 			continue
 		}
 		// Titles such as "fix: typo" can be equal by chance. So a list without ids must have several, and must grow.
-		hasIDs := earlier.Intent.Copies != nil
+		hasIDs := earlier.Parsed().Copies != nil
 		hasGrown := len(old) > 1 && len(old) < len(listed)
 		if hasIDs || hasGrown {
 			return earlier
@@ -209,7 +209,7 @@ func (j *judge) reduceMerge(merge *verdict, set counted) {
 		if !c.hasChanges() {
 			continue
 		}
-		for _, change := range c.Intent.Changes {
+		for _, change := range c.Parsed().Changes {
 			i := slices.IndexFunc(merge.changes, change.HasSameTitle)
 			if i < 0 {
 				continue

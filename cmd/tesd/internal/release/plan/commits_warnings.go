@@ -45,7 +45,7 @@ func (ch *checker) warnOfCommits() {
 		if bases == nil {
 			continue
 		}
-		if !c.isMerge() && !c.Intent.Understood && w.describingMerge(c.Commit) == nil {
+		if !c.isMerge() && !c.Parsed().Understood && w.describingMerge(c.Commit) == nil {
 			unclear++
 			for _, b := range bases {
 				if !b.neverReleased() { // see [checker.suggestFirstRelease]
@@ -84,10 +84,10 @@ func (ch *checker) countsFor(c *Commit) (bases []*Base) {
 // warnOfNoPackage reports a commit that counts for no package, if its author has clearly expected a release. That holds
 // for an empty "fix: ...", and for a footer Release-As. A fix to the files of CI, however, is normal.
 func (ch *checker) warnOfNoPackage(c *workCommit) {
-	if c.isEmpty && slices.ContainsFunc(c.Intent.Changes, intent.Change.StartsRelease) {
+	if c.isEmpty && slices.ContainsFunc(c.Parsed().Changes, intent.Change.StartsRelease) {
 		ch.Warnings.add("commit %.7s changes no file, so it counts for no package. "+
 			`Name the package as its scope, as in "fix(%s): ..."`, c.ID, ch.List[0])
-	} else if slices.ContainsFunc(c.Intent.Changes, func(change intent.Change) bool { return change.Exact != "" }) {
+	} else if slices.ContainsFunc(c.Parsed().Changes, func(change intent.Change) bool { return change.Exact != "" }) {
 		ch.Warnings.add("commit %.7s: ignoring Release-As, because the commit touches no package", c.ID)
 	}
 }
@@ -105,7 +105,7 @@ func (w *Work) describingMerge(c *Commit) *Commit {
 // warnOfCanceledBreak reports a squash that lists a breaking change and its revert. Their separate
 // diffs are lost, so nothing shows whether the revert was complete.
 func (ch *checker) warnOfCanceledBreak(c *workCommit, bases []*Base) {
-	if c.Intent.CanceledBreak == "" || c.isEmpty {
+	if c.Parsed().CanceledBreak == "" || c.isEmpty {
 		return
 	}
 	getsLess := func(b *Base) bool {
@@ -114,6 +114,6 @@ func (ch *checker) warnOfCanceledBreak(c *workCommit, bases []*Base) {
 	}
 	if i := slices.IndexFunc(bases, getsLess); i >= 0 {
 		ch.Warnings.add("commit %.7s squashes the breaking change %.80q with its revert, so neither counts. "+
-			`If a part of that change remains, add an empty commit such as "feat(%s)!: ..."`, c.ID, c.Intent.CanceledBreak, bases[i])
+			`If a part of that change remains, add an empty commit such as "feat(%s)!: ..."`, c.ID, c.Parsed().CanceledBreak, bases[i])
 	}
 }

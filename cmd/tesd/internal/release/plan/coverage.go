@@ -124,7 +124,7 @@ func (r *PullRequest) described() map[*Package]bool {
 	for _, c := range r.commits {
 		packages := r.layout.packages(c.Diff(), r.Files[c.Diff()], r.Old, nil)
 		if r.Files[c.Diff()] == nil {
-			packages = r.layout.packagesOfEmpty(c.Intent, r.project.Whole())
+			packages = r.layout.packagesOfEmpty(c.Parsed(), r.project.Whole())
 		}
 		for _, p := range packages {
 			covered[p] = true

@@ -82,8 +82,8 @@ func (p *Plan) explainChangeset(s *changeset) (list []Explanation) {
 // result is empty for a commit that all of its packages have released.
 func (p *Plan) explainCommit(c *workCommit) (list []Explanation) {
 	x := Explanation{Commit: c.ID, Title: "(release commit)"}
-	if c.Intent != nil {
-		x.Title = c.Intent.Title
+	if c.Parsed() != nil {
+		x.Title = c.Parsed().Title
 	}
 	for _, v := range p.verdicts[c.Commit] {
 		x.Remark = ""
@@ -98,7 +98,7 @@ func (p *Plan) explainCommit(c *workCommit) (list []Explanation) {
 	}
 	x.Packages = []string{}
 	switch {
-	case c.Intent == nil:
+	case c.Parsed() == nil:
 		x.Reason = "written by tesd"
 	case !c.hasChanges():
 		x.Reason = "a merge, whose commits count by themselves"
@@ -137,7 +137,7 @@ func (p *Plan) outcome(v *verdict) (scope, reason string) {
 // whyNoLevel says why a commit that counts asks for no release. Its type may start none, as "docs" does, or its title
 // may not be conventional.
 func (p *Plan) whyNoLevel(v *verdict) string {
-	if v.Intent.Understood {
+	if v.Parsed().Understood {
 		if kind := v.changes[0].Type; kind != "" {
 			return kind + " starts no release"
 		}
@@ -146,7 +146,7 @@ func (p *Plan) whyNoLevel(v *verdict) string {
 	if merge := p.changes.Work.describingMerge(v.Commit); merge != nil {
 		return fmt.Sprintf("described by the merge %.7s", merge.ID)
 	}
-	if kind := v.Intent.Changes[0].Type; kind != "" {
+	if kind := v.Parsed().Changes[0].Type; kind != "" {
 		return fmt.Sprintf("not conventional: unknown type %q", kind)
 	}
 	return "not conventional"

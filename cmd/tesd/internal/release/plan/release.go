@@ -179,8 +179,8 @@ func (p *planner) revertNotes(r *Release) (notes []changelog.Note) {
 		}
 		isInherited := func(original *Commit) bool { return original != nil && p.mayInherit(r, original, c) }
 		if slices.ContainsFunc(merges.withBrought(p.Ancestry.originalsOf(c)...), isInherited) && !p.Ancestry.isReverted(c) {
-			if i := slices.IndexFunc(c.Intent.Changes, describesRevert); i >= 0 {
-				notes = append(notes, c.Intent.Changes[i].Note(p.links, merges.origin(c, p.links)))
+			if i := slices.IndexFunc(c.Parsed().Changes, describesRevert); i >= 0 {
+				notes = append(notes, c.Parsed().Changes[i].Note(p.links, merges.origin(c, p.links)))
 			}
 		}
 	}
