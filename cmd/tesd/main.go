@@ -29,11 +29,14 @@ import (
 // once. See docs/decisions/0021-timer-slack.md for what that saves.
 const timerSlack = time.Millisecond
 
-func main() {
+func main() { runProcess(5 * time.Second) }
+
+// runProcess runs the command line of the process, and exits. For slowTask, see [cli.App].
+func runProcess(slowTask time.Duration) {
 	if len(os.Args) > 1 && os.Args[1] == "serve" {
 		timerslack.Choose(timerSlack)
 	}
-	a := &cli.App{Environ: os.Environ(), Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr}
+	a := &cli.App{Environ: os.Environ(), Stdin: os.Stdin, Stdout: os.Stdout, Stderr: os.Stderr, SlowTask: slowTask}
 	os.Exit(a.Main(commands(a), os.Args[1:]))
 }
 

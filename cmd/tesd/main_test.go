@@ -26,14 +26,15 @@ import (
 	"github.com/tesd/tesd/internal/test/testenv"
 )
 
-// commandName runs tesd in a process of its own.
+// commandName runs tesd in a process of its own. It never logs a task as slow, because a busy
+// machine would then change the output.
 const commandName = "tesd-of-the-tests"
 
 func TestMain(m *testing.M) {
 	testenv.OverlapWaits()
 	testenv.KeepFilesInMemory()
 	testenv.CollectLessGarbage()
-	testscript.Main(suite{m}, map[string]func(){commandName: main, "lose-lease": loseLease})
+	testscript.Main(suite{m}, map[string]func(){commandName: func() { runProcess(0) }, "lose-lease": loseLease})
 }
 
 // loseLease is a command for the build or the upload of a script. It ends the leases on the job's

@@ -30,6 +30,7 @@ func (a *App) Main(root *cobra.Command, args []string) int {
 		signal.Stop(signals)
 		received <- first
 		cancel()
+		a.Progress().Stop()
 		time.Sleep(gracePeriod)
 		if !a.graceful.Load() { // it is computing, or blocked on a pipe
 			raise(first)

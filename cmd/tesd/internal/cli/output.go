@@ -119,9 +119,7 @@ func TimeText(ms int64) string { return time.UnixMilli(ms).UTC().Format("2006-01
 
 // Tell writes to standard error, without the credentials of URLs. It ignores errors, because there is no other place to report them.
 func (a *App) Tell(format string, args ...any) {
-	a.telling.Lock()
-	defer a.telling.Unlock()
-	fmt.Fprint(a.Stderr, redact.URLs(fmt.Sprintf(format, args...)))
+	fmt.Fprint(a.Progress(), redact.URLs(fmt.Sprintf(format, args...)))
 }
 
 // WarnOnce prints a warning, unless this command has already printed the same one.

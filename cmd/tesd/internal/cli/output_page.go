@@ -25,8 +25,7 @@ type Page struct {
 func (a *App) NewPage() *Page {
 	p := &Page{out: new(bytes.Buffer)}
 	if file := Terminal(a.Stdout); file != nil {
-		isDumb := a.Getenv("TERM") == "dumb" || runtime.GOOS == "windows" // its old console prints escape codes as text
-		p.colour = a.Getenv("NO_COLOR") == "" && !isDumb
+		p.colour = a.Getenv("NO_COLOR") == "" && !a.isDumb()
 		p.width, _, _ = term.GetSize(int(file.Fd())) // 0 if unknown
 	}
 	if width, err := strconv.Atoi(a.Getenv("TESD_FORCE_TTY")); err == nil {
@@ -34,6 +33,9 @@ func (a *App) NewPage() *Page {
 	}
 	return p
 }
+
+// isDumb reports whether a terminal may print escape codes as text, as Windows' old console does.
+func (a *App) isDumb() bool { return a.Getenv("TERM") == "dumb" || runtime.GOOS == "windows" }
 
 // Write adds text to the page as it is. The caller must make untrusted text [Printable].
 func (p *Page) Write(text []byte) (int, error) { return p.out.Write(text) }

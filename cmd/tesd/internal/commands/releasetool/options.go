@@ -37,6 +37,7 @@ func checkoutOptions(a *cli.App, o publish.Options, args []string) publish.Optio
 	o.Environ = a.Environ
 	o.Args = planArguments(args)
 	o.Now = time.Now()
+	o.Progress = a.Progress()
 	var said sync.Map // a run that loses a race plans again
 	o.Logf = func(format string, args ...any) {
 		text := fmt.Sprintf(format, args...)

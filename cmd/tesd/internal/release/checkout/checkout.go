@@ -16,6 +16,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/progress"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
@@ -29,6 +30,8 @@ type Options struct {
 	Environ []string                         // for git
 	Remote  string                           // the name of a remote of git; empty for origin
 	Logf    func(format string, args ...any) // must be safe for concurrent use
+
+	Progress *progress.Meter // can be nil
 }
 
 // A Checkout is a work tree with its settings.
@@ -37,6 +40,8 @@ type Checkout struct {
 	Repo   *git.Repo      // nil outside a repository
 	Config *config.Config // as written, without inferred settings
 	Logf   func(format string, args ...any)
+
+	Progress *progress.Meter // can be nil
 }
 
 // Open finds the root of a checkout and reads its settings.
@@ -48,7 +53,7 @@ func Open(ctx context.Context, o Options) (*Checkout, error) {
 	if dir, err = filepath.EvalSymlinks(dir); err != nil { // as git does
 		return nil, err
 	}
-	c := &Checkout{Root: dir, Logf: o.Logf}
+	c := &Checkout{Root: dir, Logf: o.Logf, Progress: o.Progress}
 	if c.Config, err = config.Find(dir); err != nil {
 		return nil, err
 	} else if c.Config.Path != "" {
@@ -171,7 +176,7 @@ func (c *Checkout) readDir(name string) ([]fs.DirEntry, error) {
 	return entries, err
 }
 
-// Warnf tells the user that the result may be wrong or incomplete. Progress goes to Logf instead.
+// Warnf tells the user that the result may be wrong or incomplete. Other news goes to Logf instead.
 func (c *Checkout) Warnf(format string, args ...any) {
 	c.Logf("warning: "+format, args...)
 }

@@ -9,6 +9,7 @@ import (
 
 // MakePlan returns the plan for a request.
 func (c *Checkout) MakePlan(ctx context.Context, pr *plan.Project, r plan.Request) (*plan.Plan, error) {
+	defer c.Progress.Start("planning")()
 	p, err := c.decide(ctx, pr, r)
 	if err != nil || r.Pinned != nil {
 		return p, err

@@ -40,6 +40,7 @@ func (NoRegistry) Histories(context.Context, *plan.Facts) (map[string]plan.Versi
 // ReadProject reads the checkout and the registry, and applies the settings. Unless these say "infer: false", it first
 // completes them from the history and from args, the arguments of the command.
 func (c *Checkout) ReadProject(ctx context.Context, registry Registry, args []string) (*plan.Project, error) {
+	defer c.Progress.Start("reading the repository")()
 	s, err := c.readFacts(ctx, registry)
 	if err != nil {
 		return nil, err

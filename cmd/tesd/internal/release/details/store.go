@@ -45,6 +45,7 @@ func Store(ctx context.Context, api *client.Client, c *checkout.Checkout, pr *pl
 	}
 	repository := cmp.Or(pr.Config.Repository, git.WebAddress(remote))
 	reader := newReader(c, pr, versions)
+	step := c.Progress.Step("reading the details of", len(versions))
 	for some := range slices.Chunk(versions, fsm.MaxDescribed) {
 		notes, err := reader.notes(ctx, some)
 		if err != nil {
@@ -56,7 +57,9 @@ func Store(ctx context.Context, api *client.Client, c *checkout.Checkout, pr *pl
 				Commit: v.Commit, Tag: v.Tag, Repository: repository, URL: v.JobURL,
 				Notes: notes[i], Packages: publicNames(v.Package),
 			}
+			end := step.Start(v.String())
 			requires, err := reader.requirements(ctx, v)
+			end()
 			if err != nil {
 				return err
 			}

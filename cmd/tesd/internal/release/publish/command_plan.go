@@ -138,6 +138,7 @@ func openToPlan(ctx context.Context, o Options) (*checkout.Checkout, *git.Remote
 
 // fetchToPlan fetches the tags and the marks for a command that pushes nothing.
 func fetchToPlan(ctx context.Context, c *checkout.Checkout) (*git.Remote, error) {
+	defer c.Progress.Start("fetching")()
 	branch, err := c.Branch(ctx)
 	if err != nil {
 		return nil, err

@@ -36,6 +36,7 @@ func RecordTags(ctx context.Context, o Options, dryRun bool) ([]client.RecordedV
 	if err := alloc.owners.check(ctx, pr, entitiesOf(versions)); err != nil || dryRun {
 		return versions, err
 	}
+	defer c.Progress.Start("recording the tags")()
 	if err := alloc.createEntities(ctx, pr.Packages, versions, nil); err != nil {
 		return nil, err
 	}

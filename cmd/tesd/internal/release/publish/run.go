@@ -156,7 +156,7 @@ func (a *attempt) takeSteps(ctx context.Context) error {
 		if step.needsReleases && len(a.decision.Releases) == 0 {
 			continue
 		}
-		err := step.take(ctx)
+		err := a.take(ctx, step)
 		if err == nil {
 			continue
 		}
@@ -167,6 +167,15 @@ func (a *attempt) takeSteps(ctx context.Context) error {
 		return a.reservation.giveUp(ctx, step.phase, err)
 	}
 	return nil
+}
+
+// take takes a step. It shows the progress of those that do not show their own.
+func (a *attempt) take(ctx context.Context, s step) error {
+	texts := map[string]string{"read": "reading", "commit": "committing", "tag": "tagging", "push": "pushing"}
+	if text, ok := texts[s.phase]; ok {
+		defer a.checkout.Progress.Start(text)()
+	}
+	return s.take(ctx)
 }
 
 // result returns the result of a run whose last attempt has released the given plan, which can be empty.
