@@ -15,7 +15,7 @@ import (
 )
 
 // The status line stands below the cursor, which stays where the last output has left it. So the
-// line never touches a partial line, nor a question that ssh or sudo asks on the terminal by itself.
+// line never touches a partial line, nor a question that ssh or sudo writes to the terminal.
 const (
 	erase = "\x1b[J"                        // from the cursor to the end of the screen
 	below = "\x1bD\x1bM\x1b7\x1bD\r%s\x1b8" // make room, save the cursor, go down, write, and return

@@ -218,6 +218,7 @@ func saveBackup(a *cli.App, path string, write func(io.Writer) error) (view fsm.
 	}
 	if !cli.IsStream(path) {
 		a.TellOfLink(path)
+		defer a.Progress().Start("saving the backup")()
 		err = cli.FillFile(path, func(f *os.File) (err error) {
 			view, err = copyBackup(f, write)
 			return err

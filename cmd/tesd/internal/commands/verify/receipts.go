@@ -25,6 +25,7 @@ func verifyHistory(ctx context.Context, r *cli.Remote, v *verifier) (whole clien
 			return whole, err
 		}
 	}
+	defer r.Progress().Start("verifying the history")()
 	var first, last *client.HistoryResponse // pages
 	var newest *client.Event                // nil unless the whole chain is intact
 	whole, err = v.VerifyEvents(func(yield func(client.Event, error) bool) {
