@@ -128,3 +128,22 @@ func TestGoModuleThatNeedsItsWorkspace(t *testing.T) {
 		})
 	}
 }
+
+// TestGoModuleThatDoesNotCompile checks that tesd stops a module that compiles neither with the
+// checkout nor for its users. Once prepare writes what it lacks, a user must be able to build the tag.
+func TestGoModuleThatDoesNotCompile(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	testenv.Need(t, "go")
+	t.Parallel()
+	environ := append(testenv.Confine(t, t.TempDir()), "GOPROXY=off", "GOTOOLCHAIN=local", "GOTELEMETRY=off")
+	p := openRecipe(t, "Go", &indextest.Index{Environ: environ})
+	p.sh(`git tag lib/v1.0.0; git tag app/v1.0.0; touch lib/notes.txt; git add -A; git commit -qm 'docs: notes'
+		printf 'package app\nimport _ "embed"\n//go:embed rules.txt\nvar Rules string\nvar _ = generated\n' > app/rules.go
+		echo 'prepare: touch app/rules.txt' > tesd.yaml; git add -A; git commit -qm 'feat: built-in rules'
+		if tesd publish --dry-run || tesd publish; then exit 1; fi; test -z "$(git status --porcelain)"`,
+		"example.test/r/app@1.1.0 compiles neither in go.work nor", "undefined: generated")
+	p.sh(`echo 'prepare: touch app/rules.txt; echo "package app; const generated = 1" > app/generated.go' > tesd.yaml
+		git commit -qam 'chore: generate the code'; tesd publish
+		git clone -q --branch app/v1.1.0 . ../user; cd ../user
+		go work edit -replace example.test/r/lib@v1.0.0=./lib; go build ./app`)
+}

@@ -5,6 +5,7 @@ import (
 	"cmp"
 	"compress/flate"
 	"context"
+	"fmt"
 	"io"
 	"os"
 	"path/filepath"
@@ -111,19 +112,69 @@ func (r *Repo) Grep(ctx context.Context, pattern string, pathspecs []string, vis
 	return err
 }
 
-// Sizes returns the sizes of the files in HEAD, by path. Git lists each as
-// "100644 blob ID    SIZE\tPATH". It returns none for a sparse checkout of a partial clone, which
-// would have to fetch each hidden file.
-func (r *Repo) Sizes(ctx context.Context) (map[string]int64, error) {
-	if hidden, err := r.Hidden(ctx); err != nil || hidden != nil && r.isPartial() {
-		return nil, err
-	}
-	sizes := make(map[string]int64)
-	err := r.records(ctx, "", []string{"ls-tree", "-r", "-z", "--long", "HEAD"}, func(entry string) {
-		info, path, _ := strings.Cut(entry, "\t")
-		sizes[path], _ = strconv.ParseInt(info[strings.LastIndexByte(info, ' ')+1:], 10, 64) // a submodule has "-"
+// FilesWith returns those files of a tree below some paths that contain a text. Git lists each as
+// "TREE:PATH".
+func (r *Repo) FilesWith(ctx context.Context, tree, text string, paths []string) (map[string]bool, error) {
+	found := make(map[string]bool)
+	args := []string{"grep", "-F", "-l", "-z", "--no-color", "--no-recurse-submodules", "-e", text, tree, "--"}
+	err := r.with("GIT_LITERAL_PATHSPECS=1").records(ctx, "", append(args, paths...), func(name string) {
+		found[strings.TrimPrefix(name, tree+":")] = true
 	})
-	return sizes, err
+	if exitedWith(err, 1) { // no match
+		err = nil
+	}
+	return found, err
+}
+
+// A File is a regular file or a symbolic link, as git has stored it.
+type File struct {
+	Size   int64
+	IsLink bool
+}
+
+// ListFiles returns the files of a tree below some paths. A partial clone must fetch those that a
+// sparse checkout hides. Git lists each as "100644 blob ID    SIZE\tPATH".
+func (r *Repo) ListFiles(ctx context.Context, tree string, paths []string) (map[string]File, error) {
+	list := func(flag string, visit func(info []string, path string)) error {
+		args := append([]string{"ls-tree", "-r", "-z", flag, tree, "--"}, paths...)
+		return r.with("GIT_LITERAL_PATHSPECS=1").records(ctx, "", args, func(entry string) {
+			if info, path, _ := strings.Cut(entry, "\t"); strings.Contains(info, " blob ") {
+				visit(strings.Fields(info), path)
+			}
+		})
+	}
+	if r.isPartial() {
+		var ids []string
+		if err := list("--full-tree", func(info []string, _ string) { ids = append(ids, info[2]) }); err != nil {
+			return nil, err
+		}
+		r.prefetch(ctx, ids)
+	}
+	files := make(map[string]File)
+	var unread error
+	err := list("--long", func(info []string, path string) {
+		size, err := strconv.ParseInt(info[3], 10, 64)
+		if err != nil { // git prints "BAD", and succeeds
+			unread = fmt.Errorf("git cannot fetch %s to learn its size", path)
+		}
+		files[path] = File{Size: size, IsLink: info[0] == "120000"}
+	})
+	return files, cmp.Or(err, unread)
+}
+
+// PendingTree returns the tree that [Repo.CommitAll] would commit. It works on a copy of the index.
+func (r *Repo) PendingTree(ctx context.Context) (string, error) {
+	index, err := os.ReadFile(filepath.Join(r.GitDir, "index"))
+	name := filepath.Join(r.GitDir, "tesd-index")
+	if err := cmp.Or(err, os.WriteFile(name, index, 0o600)); err != nil {
+		return "", err
+	}
+	defer os.Remove(name)
+	pending := r.with("GIT_INDEX_FILE=" + name)
+	if _, err := pending.run(ctx, "", "-c", "core.safecrlf=false", "add", "--all"); err != nil {
+		return "", err
+	}
+	return pending.run(ctx, "", "write-tree", "--missing-ok")
 }
 
 // CompressedSize returns about how many bytes the committed files at some paths take in a zip

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -24,35 +25,28 @@ import (
 // some system cannot store, such as "debian:12.json", or "README" beside "readme". It also limits
 // their sizes.
 func checkModules(ctx context.Context, repo *git.Repo, d *decision) error {
-	isModule := func(r *plan.Release) bool { return r.Base.TagPrefix != "" }
 	if repo == nil || d.state != history.StateNew || !slices.ContainsFunc(d.Releases, isModule) {
 		return nil
 	}
-	if d.project.ModulesErr != nil {
+	modules := d.newModules()
+	if d.project.ModulesErr != nil || modules == nil {
 		return d.project.ModulesErr
 	}
-	tracked, err := repo.Tracked(ctx)
-	if err != nil {
-		return err
-	}
-	sizes, err := repo.Sizes(ctx)
+	files, err := repo.ListFiles(ctx, "HEAD", modulePaths(modules))
 	if err != nil {
 		return err
 	}
 	var problems strings.Builder
 	advice := "Rename or remove the files in a new commit. A go.mod of its own leaves a folder out of the module."
-	for _, r := range d.Releases {
-		if !isModule(r) || r.Base.Private {
-			continue
-		}
-		checked, _ := zip.CheckFiles(moduleFiles(d.project.Workspace.Root(), r.Base.Dir, tracked, sizes))
+	for _, r := range modules {
+		checked, _ := zip.CheckFiles(moduleFiles(repo.Root, r.Base.Dir, files))
 		for _, f := range checked.Invalid {
 			fmt.Fprintf(&problems, "  %s: %s: %v\n", r, path.Join(r.Base.Dir, f.Path), f.Err)
 		}
 		if checked.SizeError != nil {
 			fmt.Fprintf(&problems, "  %s: %v\n", r, checked.SizeError)
 		}
-		fits, err := fitsIntoArchive(ctx, repo, r.Base.Dir, sizes)
+		fits, err := fitsIntoArchive(ctx, repo, r.Base.Dir, files)
 		if err != nil {
 			return err
 		}
@@ -69,15 +63,32 @@ func checkModules(ctx context.Context, repo *git.Repo, d *decision) error {
 		&problems, advice, config.FileName)
 }
 
+func isModule(r *plan.Release) bool { return r.Base.TagPrefix != "" }
+
+// newModules returns the public Go modules of a new release. A rerun must be able to finish.
+func (d *decision) newModules() (modules []*plan.Release) {
+	for _, r := range d.Releases {
+		if d.state == history.StateNew && isModule(r) && !r.Base.Private {
+			modules = append(modules, r)
+		}
+	}
+	return modules
+}
+
+// modulePaths returns the paths below which Go finds the files of some modules.
+func modulePaths(modules []*plan.Release) []string {
+	return append(mapSlice(modules, func(r *plan.Release) string { return r.Base.Dir }), "LICENSE")
+}
+
 // fitsIntoArchive reports whether Go accepts the archive that git makes of a module's whole folder,
 // from which Go then takes the module. Only a large folder is measured.
-func fitsIntoArchive(ctx context.Context, repo *git.Repo, dir string, sizes map[string]int64) (bool, error) {
+func fitsIntoArchive(ctx context.Context, repo *git.Repo, dir string, files map[string]git.File) (bool, error) {
 	var names []string
 	var total int64
-	for name, size := range sizes {
+	for name, f := range files {
 		if dir == "." || strings.HasPrefix(name, dir+"/") {
 			names = append(names, name)
-			total += size
+			total += f.Size
 		}
 	}
 	if total <= zip.MaxZipFile {
@@ -90,27 +101,33 @@ func fitsIntoArchive(ctx context.Context, repo *git.Repo, dir string, sizes map[
 
 // moduleFiles returns those of the tracked files that are below the directory of a module. Go
 // adds the LICENSE of the repository to a module that has none.
-func moduleFiles(root, dir string, tracked []string, sizes map[string]int64) (files []zip.File) {
-	prefix := dir + "/"
-	if slices.Contains(tracked, "LICENSE") && !slices.Contains(tracked, path.Join(dir, "LICENSE")) {
-		files = append(files, moduleFile{root, "LICENSE", sizes["LICENSE"]})
+func moduleFiles(root, dir string, tracked map[string]git.File) (files []zip.File) {
+	_, hasOwnLicense := tracked[path.Join(dir, "LICENSE")]
+	if license, ok := tracked["LICENSE"]; ok && !hasOwnLicense {
+		files = append(files, moduleFile{license, root, "LICENSE"})
 	}
-	root = filepath.Join(root, dir)
-	for _, name := range tracked {
-		if rest, isInside := strings.CutPrefix(name, prefix); isInside || dir == "." {
-			files = append(files, moduleFile{root, rest, sizes[name]})
+	for _, name := range slices.Sorted(maps.Keys(tracked)) {
+		if rest, isInside := strings.CutPrefix(name, dir+"/"); isInside || dir == "." {
+			files = append(files, moduleFile{tracked[name], filepath.Join(root, dir), rest})
 		}
 	}
 	return files
 }
 
-// A moduleFile implements [zip.File]. It looks like a regular file of the size that git has stored,
-// because Go gets only the pointer to a file of Git LFS.
+// A moduleFile implements [zip.File]. It has the size that git has stored, because Go gets only the
+// pointer to a file of Git LFS.
 type moduleFile struct {
+	git.File
 	dir, name string
-	size      int64
+}
+
+func (f moduleFile) Lstat() (fs.FileInfo, error) {
+	header := tar.Header{Name: f.name, Size: f.Size}
+	if f.IsLink {
+		header.Typeflag = tar.TypeSymlink
+	}
+	return header.FileInfo(), nil
 }
 
 func (f moduleFile) Path() string                 { return f.name }
-func (f moduleFile) Lstat() (fs.FileInfo, error)  { return (&tar.Header{Size: f.size}).FileInfo(), nil }
 func (f moduleFile) Open() (io.ReadCloser, error) { return os.Open(filepath.Join(f.dir, f.name)) }

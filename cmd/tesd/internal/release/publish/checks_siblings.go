@@ -16,15 +16,13 @@ import (
 	"golang.org/x/mod/modfile"
 )
 
-// checkSiblings returns an error if a new release of a Go module compiles with the siblings in its
-// go.work, but not with the versions of them that its users get. A module that compiles in neither
-// way proves nothing, because the job may lack a C library or generated code.
+// checkSiblings returns an error if a new release of a Go module does not compile with the versions
+// of its siblings that its users get, and these may differ from the ones in go.work.
 func checkSiblings(ctx context.Context, repo *git.Repo, d *decision) error {
 	if d.state != history.StateNew || d.project.Config.GoRequirements == config.Keep {
 		return nil
 	}
-	var problems strings.Builder
-	var skipped []error
+	var tooOld, broken strings.Builder
 	for _, r := range d.Releases {
 		required := d.EarlierSiblings(r)
 		if !mayLackCode(ctx, repo, required) {
@@ -39,20 +37,25 @@ func checkSiblings(ctx context.Context, repo *git.Repo, d *decision) error {
 				`Install Go in this job, or skip the check with "go-requirements: keep" in %s`, r, err, config.FileName)
 		}
 		if _, err := compileModule(ctx, repo, d.project, r.Base.Package, nil); err != nil {
-			skipped = append(skipped, fmt.Errorf("%w that %s compiles for its users, because it does not compile in this job", errSkipped, r))
+			fmt.Fprintf(&broken, "%s compiles neither in go.work nor with the siblings that it requires:\n%s", r, output)
 			continue
 		}
-		fmt.Fprintf(&problems, "%s compiles in go.work, but not with the siblings that it requires:\n%s", r, output)
+		fmt.Fprintf(&tooOld, "%s compiles in go.work, but not with the siblings that it requires:\n%s", r, output)
 		for sibling, v := range required {
-			fmt.Fprintf(&problems, "  it requires %s %s\n", sibling.ModulePath(), v)
+			fmt.Fprintf(&tooOld, "  it requires %s %s\n", sibling.ModulePath(), v)
 		}
 	}
-	if problems.Len() == 0 {
-		return errors.Join(skipped...)
+	var errs []error
+	if tooOld.Len() > 0 {
+		errs = append(errs, plan.Conflictf(`%sRelease the sibling first, with an argument of the form SIBLING=minor. `+
+			`Then run "go get" for its new version in the module that needs it, and commit the result.`+"\n"+
+			`If the module requires the sibling's last release, "go-requirements: move" in %s lets one run release both.`, &tooOld, config.FileName))
 	}
-	return plan.Conflictf(`%sRelease the sibling first, with an argument of the form SIBLING=minor. `+
-		`Then run "go get" for its new version in the module that needs it, and commit the result.`+"\n"+
-		`If the module requires the sibling's last release, "go-requirements: move" in %s lets one run release both.`, &problems, config.FileName)
+	if broken.Len() > 0 {
+		errs = append(errs, plan.Conflictf("%sRepair the code, or give this job what it lacks, such as a C library.\n"+
+			`If no job can compile it, skip the check with "go-requirements: keep" in %s.`, &broken, config.FileName))
+	}
+	return errors.Join(errs...)
 }
 
 // mayLackCode reports whether any of the required versions may differ from HEAD.

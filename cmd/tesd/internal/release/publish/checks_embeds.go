@@ -1,0 +1,132 @@
+package publish
+
+import (
+	"bytes"
+	"context"
+	"fmt"
+	"go/build"
+	"io"
+	"io/fs"
+	"maps"
+	"path"
+	"slices"
+	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
+	"golang.org/x/mod/zip"
+)
+
+// unimportable matches the path of a package that is not for other modules.
+var unimportable = lazyregexp.New(`/(internal|testdata|[._][^/]*)(/|$)`)
+
+// checkEmbeds returns an error if a new release of a Go library embeds a file that its users do not
+// get. A build in the checkout cannot show that, because it also sees the files that git ignores.
+// Programs pass, because they are often shipped as binaries.
+func checkEmbeds(ctx context.Context, repo *git.Repo, d *decision) (err error) {
+	modules := d.newModules()
+	if repo == nil || modules == nil {
+		return nil
+	}
+	tree := "HEAD"
+	if d.awaitsPrepare() { // a dry run does not commit what prepare has written
+		if tree, err = repo.PendingTree(ctx); err != nil {
+			return err
+		}
+	}
+	paths := modulePaths(modules)
+	embedders, err := repo.FilesWith(ctx, tree, "//go:embed", paths)
+	if err != nil || len(embedders) == 0 {
+		return err
+	}
+	files, err := repo.ListFiles(ctx, tree, paths)
+	if err != nil {
+		return err
+	}
+	sources, err := repo.FilesAt(ctx, tree, func(name string) bool {
+		isInRoot := slices.Contains(paths, path.Dir(name)) // such a file shows whether the module is a program
+		return path.Ext(name) == ".go" && (isInRoot || embedders[name])
+	})
+	if err != nil {
+		return err
+	}
+	var problems []string
+	for _, r := range modules {
+		checked, _ := zip.CheckFiles(moduleFiles(repo.Root, r.Base.Dir, files))
+		for _, problem := range missingEmbeds(r.Base.ModulePath(), r.Base.Dir, checked.Valid, sources) {
+			problems = append(problems, fmt.Sprintf("  %s: %s\n", r, problem))
+		}
+	}
+	if problems == nil {
+		return nil
+	}
+	return fmt.Errorf("nobody could compile these versions, because their tags would lack what they embed:\n%s"+
+		"Commit the files, or let prepare write them where git does not ignore them. Go leaves out symbolic links, submodules and nested modules.\n"+
+		"If nobody gets a module with Go, set packages.ID.private to true in %s", strings.Join(problems, ""), config.FileName)
+}
+
+// missingEmbeds describes the go:embed patterns that fail in a module. downloaded has the files that
+// its users get, by their paths from its folder, and sources has Go files by their full paths.
+func missingEmbeds(modulePath, root string, downloaded []string, sources map[string][]byte) (problems []string) {
+	byDir := make(map[string][]fs.FileInfo)
+	for _, name := range downloaded {
+		if sources[path.Join(root, name)] != nil {
+			info, _ := moduleFile{name: name}.Lstat()
+			byDir[path.Dir(name)] = append(byDir[path.Dir(name)], info)
+		}
+	}
+	for dir, files := range byDir {
+		for _, p := range importForUsers(path.Join(root, dir), files, sources) {
+			if p.IsCommand() && dir == "." {
+				return nil
+			}
+			if p.IsCommand() || unimportable.MatchString(path.Join(modulePath, dir)) {
+				continue
+			}
+			for pattern, at := range p.EmbedPatternPos {
+				if !canEmbed(dir, pattern, downloaded) {
+					problems = append(problems, fmt.Sprintf("%s:%d embeds %s", at[0].Filename, at[0].Line, pattern))
+				}
+			}
+		}
+	}
+	return slices.Compact(slices.Sorted(slices.Values(problems)))
+}
+
+// importForUsers reads a package as Go does on each of the usual platforms, without build tags.
+func importForUsers(dir string, files []fs.FileInfo, sources map[string][]byte) (packages []*build.Package) {
+	c := build.Context{
+		Compiler: "gc", CgoEnabled: true, ReleaseTags: build.Default.ReleaseTags, JoinPath: path.Join,
+		IsDir:    func(string) bool { return true },
+		ReadDir:  func(string) ([]fs.FileInfo, error) { return files, nil },
+		OpenFile: func(name string) (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(sources[name])), nil },
+	}
+	for _, c.GOOS = range []string{"linux", "darwin", "windows"} {
+		for _, c.GOARCH = range []string{"amd64", "arm64"} {
+			p, _ := c.ImportDir(dir, 0) // an error is about the code, and leaves the patterns intact
+			packages = append(packages, p)
+		}
+	}
+	return packages
+}
+
+// canEmbed reports whether a pattern of the package in dir has a match among the files, and whether
+// each folder that it matches has a file to embed. Without "all:", a folder's hidden files do not count.
+func canEmbed(dir, pattern string, files []string) bool {
+	glob, takesHidden := strings.CutPrefix(pattern, "all:")
+	hasFile := make(map[string]bool) // by match
+	for _, name := range files {
+		name, isInside := strings.CutPrefix(name, dir+"/")
+		if !isInside && dir != "." {
+			continue
+		}
+		for isHidden := false; name != "."; name = path.Dir(name) {
+			if isMatch, _ := path.Match(glob, name); isMatch {
+				hasFile[name] = hasFile[name] || takesHidden || !isHidden
+			}
+			isHidden = isHidden || strings.ContainsAny(path.Base(name)[:1], "._")
+		}
+	}
+	return len(hasFile) > 0 && !slices.Contains(slices.Collect(maps.Values(hasFile)), false)
+}
