@@ -107,6 +107,22 @@ ignore-error-codes = [403, 410]
 	}
 }
 
+// TestUVLooksUpVersionsOfAnyAge checks that exclude-newer, which the user's own uv.toml can have,
+// hides no taken version on the public index. The fake uv finds the version only with the flag.
+func TestUVLooksUpVersionsOfAnyAge(t *testing.T) {
+	writeFile(t, useFakeManagers(t), "uv", `#!/bin/sh
+case "$*" in *--exclude-newer-package=a=false*) echo a==1.0.0; exit; esac
+echo 'there is no version of a==1.0.0' >&2; exit 1
+`)
+	b := checkoutCase{flags: []string{"public"}}.open(t, files{"pyproject.toml": pyproject})
+
+	must(t, b.Locate(t.Context()))
+
+	if got := b.LookUp(t.Context())[0]; !got.IsComplete() {
+		t.Errorf("got %+v, want a version that is taken", got)
+	}
+}
+
 // TestRealUVFindsExcludedVersion checks that the real uv accepts the settings of a look-up, and
 // finds a version that the user's constraints exclude.
 func TestRealUVFindsExcludedVersion(t *testing.T) {
