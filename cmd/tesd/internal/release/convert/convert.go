@@ -12,17 +12,23 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 )
 
-// Settings returns the equivalents of the options of semantic-release, release-please, release-plz and Lerna, as far as
-// they change the project. unconverted has a line for each option that tesd does not follow.
-func Settings(pr *plan.Project) (settings []config.Setting, unconverted []string, err error) {
+// A Conversion is what the options of other tools amount to.
+type Conversion struct {
+	Settings    []config.Setting // as far as they change the project
+	Unconverted []string         // a line for each option that tesd does not follow
+	HasLevels   bool             // a tool has said which release a feature causes, if only by its defaults
+}
+
+// Settings converts the options of semantic-release, release-please, release-plz and Lerna.
+func Settings(pr *plan.Project) (Conversion, error) {
 	c := &converter{project: pr, config: pr.Config, handled: make(map[*manifest.Value]bool)}
 	for _, convert := range []func() error{c.semanticRelease, c.releasePlease, c.releasePlz, c.lerna} {
 		if err := convert(); err != nil {
-			return nil, nil, err
+			return Conversion{}, err
 		}
 	}
 	c.listUnreadTools()
-	return c.settings, c.unconverted, nil
+	return Conversion{c.settings, c.unconverted, c.hasLevels}, nil
 }
 
 // A converter collects the settings that the options of other tools amount to.
@@ -32,6 +38,7 @@ type converter struct {
 
 	settings    []config.Setting
 	unconverted []string
+	hasLevels   bool
 	handled     map[*manifest.Value]bool
 }
 

@@ -34,7 +34,8 @@ func runConversions(t *testing.T, name string, checkout map[string]string, tests
 			files[name] = test.file
 			maps.Copy(files, test.otherFiles)
 			pr := projectToConvert(t, files, test.tags)
-			settings, unconverted, err := convert.Settings(pr)
+			conversion, err := convert.Settings(pr)
+			settings, unconverted := conversion.Settings, conversion.Unconverted
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -63,7 +64,7 @@ func runConversions(t *testing.T, name string, checkout map[string]string, tests
 			}
 			files[config.FileName] = string(text)
 			pr = projectToConvert(t, files, test.tags)
-			if again, _, err := convert.Settings(pr); err != nil || pr.Config.Lacks(again) != nil {
+			if again, err := convert.Settings(pr); err != nil || pr.Config.Lacks(again.Settings) != nil {
 				t.Errorf("the second conversion gives %v, %v after\n%s", again, err, text)
 			}
 		})
@@ -122,7 +123,7 @@ func TestConvertNamesAnInvalidFile(t *testing.T) {
 	for _, name := range []string{"release-please-config.json", "release-plz.toml", ".release-plz.toml"} {
 		files := npmToConvert()
 		files[name] = "\n{]"
-		if _, _, err := convert.Settings(projectToConvert(t, files, nil)); err == nil || !strings.Contains(err.Error(), name+":2") {
+		if _, err := convert.Settings(projectToConvert(t, files, nil)); err == nil || !strings.Contains(err.Error(), name+":2") {
 			t.Errorf("%s: got %v, want an error in line 2", name, err)
 		}
 	}
@@ -137,9 +138,9 @@ func TestConvertToleratesWrongTypes(t *testing.T) {
 		files["release-please-config.json"] = strings.ReplaceAll(`{"plugins": X, "changelog-sections": X, "packages": {"packages/site": X,
 			"packages/ui": {"extra-files": X, "exclude-paths": X, "changelog-path": X, "version-file": X, "tag-separator": X}}}`, "X", value)
 		pr := projectToConvert(t, files, nil)
-		settings, _, err := convert.Settings(pr)
+		conversion, err := convert.Settings(pr)
 		if err == nil {
-			_, err = pr.Config.Extend(settings)
+			_, err = pr.Config.Extend(conversion.Settings)
 		}
 		if err != nil {
 			t.Errorf("%s: %v", value, err)

@@ -197,6 +197,7 @@ func (f *releasePleaseFile) convertChangelogs() {
 
 // convertLevels converts options such as `"versioning": "always-bump-patch"` to commit rules.
 func (f *releasePleaseFile) convertLevels() {
+	f.hasLevels = true
 	switch o := f.unanimous("versioning"); o.Str() {
 	case "default":
 	case "always-bump-patch":

@@ -163,6 +163,7 @@ func (f *releasePlzFile) convertChangelogs() {
 // convertLevels converts the options that say which commits cause which release, such as
 // `custom_minor_increment_regex = "^perf"` and `release_commits = "^(feat|fix)"`.
 func (f *releasePlzFile) convertLevels() {
+	f.hasLevels = true
 	if o, off := f.offBelowOne("features_always_increment_minor"); off {
 		f.addLevelBelowOne(o, "feat", intent.Patch)
 	}

@@ -33,6 +33,7 @@ func (c *converter) semanticRelease() error {
 		return nil
 	}
 	f := semanticReleaseFile{converter: c, root: root, usesDefaults: !root.get("extends").exists()}
+	c.hasLevels = true
 	f.convertBranches()
 	if o := c.take(root, "tagFormat"); o.exists() {
 		c.addTags(f.forAll(o, strings.ReplaceAll(o.Text, "${version}", config.WholeVersion)))

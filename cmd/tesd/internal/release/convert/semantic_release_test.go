@@ -11,7 +11,8 @@ import (
 // an error.
 func TestConvertListsAnInvalidReleaserc(t *testing.T) {
 	files := map[string]string{"package.json": `{"name": "kelp", "version": "1.0.0"}`, ".releaserc": "{ // comment\n"}
-	settings, unconverted, err := convert.Settings(projectToConvert(t, files, nil))
+	conversion, err := convert.Settings(projectToConvert(t, files, nil))
+	settings, unconverted := conversion.Settings, conversion.Unconverted
 	if err != nil || settings != nil || len(unconverted) != 1 || !strings.Contains(unconverted[0], ".releaserc:") {
 		t.Errorf("got %v, %q, %v; want only a line that names the file", settings, unconverted, err)
 	}
