@@ -4,8 +4,10 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"os"
 	"path"
+	"slices"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
@@ -18,13 +20,23 @@ type reader struct {
 	*checkout.Checkout
 	writers map[checkout.Section]int              // how many packages write to each section of a changelog
 	planned map[checkout.Section][]changelog.Note // the notes that the plan has for those packages
+	logs    map[page]changelog.Log                // the changelogs of the work tree that have been read
 
-	commit   string // whose manifests were read last
+	commit   string            // whose manifests were read last
+	folder   *os.Root          // has copies of those manifests, which [workspace.Load] needs on disk
+	copies   map[string]string // their blob ids, by path
 	declared map[workspace.Name][]workspace.Requirement
 }
 
-func newReader(c *checkout.Checkout, pr *plan.Project, versions []Version) *reader {
-	r := &reader{Checkout: c, writers: make(map[checkout.Section]int), planned: make(map[checkout.Section][]changelog.Note)}
+// A page is one file of a changelog, as the packages with a label see it.
+type page struct{ path, label string }
+
+// newReader returns a reader that keeps its copies in an empty folder.
+func newReader(c *checkout.Checkout, pr *plan.Project, versions []Version, folder *os.Root) *reader {
+	r := &reader{
+		Checkout: c, folder: folder, logs: make(map[page]changelog.Log),
+		writers: make(map[checkout.Section]int), planned: make(map[checkout.Section][]changelog.Note),
+	}
 	for _, p := range pr.Packages {
 		r.writers[checkout.SectionOf(p)]++
 	}
@@ -69,12 +81,19 @@ func (r *reader) notes(ctx context.Context, versions []Version) ([]string, error
 // currentNotes returns the notes of a version from the changelog in the work tree, which people may have edited, or
 // else from the plan. If the changelog mixes the notes of several packages, the plan says which are those of this one.
 func (r *reader) currentNotes(v Version) (string, error) {
-	body, err := r.ReadSection(v.Package, v.Version)
-	section := checkout.SectionOf(v.Package)
-	if isShared := r.writers[section] > 1; isShared && len(v.Notes) > 0 {
-		return body.Only(v.Notes, r.planned[section]).Markdown(v.Notes), err
+	key := page{changelog.Page(v.Package.Changelog.Path, v.Version), v.Package.Changelog.Label}
+	if _, ok := r.logs[key]; !ok {
+		log, err := r.ReadChangelog(v.Package, v.Version)
+		if err != nil {
+			return "", err
+		}
+		r.logs[key] = log.Indexed()
 	}
-	return v.ReleaseNotes(body), err
+	body, section := r.logs[key].Body(v.Version), checkout.SectionOf(v.Package)
+	if isShared := r.writers[section] > 1; isShared && len(v.Notes) > 0 {
+		return body.Only(v.Notes, r.planned[section]).Markdown(v.Notes), nil
+	}
+	return v.ReleaseNotes(body), nil
 }
 
 // requirements returns what the manifests of the tagged commit require; the work tree may have changed since.
@@ -95,33 +114,42 @@ func (r *reader) requirements(ctx context.Context, v Version) (list []workspace.
 	return list, nil
 }
 
-// readManifests returns the requirements in the manifests of a commit. [workspace.Load] needs copies of them on disk.
+// readManifests returns the requirements in the manifests of a commit.
 func (r *reader) readManifests(ctx context.Context, commit string) (map[workspace.Name][]workspace.Requirement, error) {
-	files, err := r.Repo.FilesAt(ctx, commit, workspace.DeclaresRequirements)
+	ids, err := r.Repo.FileIDs(ctx, commit, workspace.DeclaresRequirements)
 	if err != nil {
 		return nil, err
 	}
-	dir, err := os.MkdirTemp("", "tesd-manifests-")
-	if err != nil {
+	if err := r.updateCopies(ctx, ids); err != nil {
 		return nil, err
 	}
-	defer os.RemoveAll(dir)
-	root, err := os.OpenRoot(dir) // a path in a commit can contain ".."
-	if err != nil {
-		return nil, err
-	}
-	defer root.Close()
-	for name, content := range files {
-		if err := root.MkdirAll(path.Dir(name), 0o700); err != nil {
-			return nil, err
-		}
-		if err := root.WriteFile(name, content, 0o600); err != nil {
-			return nil, err
-		}
-	}
-	w, err := workspace.Load(dir, workspace.Options{Exclude: r.Config.Workspace().Exclude})
+	w, err := workspace.Load(r.folder.Name(), workspace.Options{Exclude: r.Config.Workspace().Exclude})
 	if err != nil {
 		return nil, err
 	}
 	return w.Requirements(), nil
+}
+
+// updateCopies leaves exactly the given blobs in the folder. It touches only the files that differ,
+// because two releases share most of their manifests.
+func (r *reader) updateCopies(ctx context.Context, ids map[string]string) error {
+	for name := range r.copies {
+		if ids[name] != "" {
+			continue
+		}
+		if err := r.folder.RemoveAll(name); err != nil {
+			return err
+		}
+		for dir := path.Dir(name); dir != "." && r.folder.Remove(dir) == nil; { // while it is empty
+			dir = path.Dir(dir)
+		}
+	}
+	changed := maps.Clone(ids)
+	maps.DeleteFunc(changed, func(name, id string) bool { return r.copies[name] == id })
+	r.copies = ids
+	blobs, err := r.Repo.Blobs(ctx, slices.Collect(maps.Values(changed)))
+	for name, id := range changed {
+		err = cmp.Or(err, r.folder.MkdirAll(path.Dir(name), 0o700), r.folder.WriteFile(name, blobs[id], 0o600))
+	}
+	return err
 }

@@ -7,6 +7,7 @@ package details
 import (
 	"cmp"
 	"context"
+	"os"
 	"slices"
 	"strings"
 
@@ -44,7 +45,17 @@ func Store(ctx context.Context, api *client.Client, c *checkout.Checkout, pr *pl
 		return err
 	}
 	repository := cmp.Or(pr.Config.Repository, git.WebAddress(remote))
-	reader := newReader(c, pr, versions)
+	dir, err := os.MkdirTemp("", "tesd-manifests-")
+	if err != nil {
+		return err
+	}
+	defer os.RemoveAll(dir)
+	folder, err := os.OpenRoot(dir) // a path in a commit can contain ".."
+	if err != nil {
+		return err
+	}
+	defer folder.Close()
+	reader := newReader(c, pr, versions, folder)
 	step := c.Progress.Step("reading the details of", len(versions))
 	for some := range slices.Chunk(versions, fsm.MaxDescribed) {
 		notes, err := reader.notes(ctx, some)

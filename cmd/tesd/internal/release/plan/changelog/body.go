@@ -145,34 +145,53 @@ var (
 	bracketed        = lazyregexp.New(`\[[^\[\]]+\]\(?`)
 )
 
+// labelOf returns the first text in brackets, in the form in which Markdown compares labels.
+func labelOf(text string) string {
+	return strings.ToLower(strings.Join(strings.Fields(bracketed.FindString(text)), " "))
+}
+
+// A definedLabel is the definition of a link or a footnote.
+type definedLabel struct{ label, text string }
+
+// definitions returns those of the whole changelog, from the top.
+func (l Log) definitions() (all []definedLabel) {
+	if l.index != nil {
+		return l.index.definitions()
+	}
+	if !strings.Contains(l.text, "]:") { // spares most changelogs the slow pattern
+		return nil
+	}
+	for _, text := range definition.FindAllString(strings.ReplaceAll(l.text, "\r\n", "\n"), -1) {
+		all = append(all, definedLabel{labelOf(text), text})
+	}
+	return all
+}
+
 // definitionsFor returns the definitions of the links and footnotes that a part of the changelog
 // uses but does not define. For "See [docs].", that is the line "[docs]: URL".
 func (l Log) definitionsFor(part string) string {
-	label := func(text string) string {
-		return strings.ToLower(strings.Join(strings.Fields(bracketed.FindString(text)), " "))
-	}
 	wanted := make(map[string]bool)
 	for _, text := range bracketed.FindAllString(part, -1) {
 		if isInline := strings.HasSuffix(text, "("); !isInline {
-			wanted[label(text)] = true
+			wanted[labelOf(text)] = true
 		}
 	}
 	for _, text := range definition.FindAllString(part, -1) {
-		delete(wanted, label(text))
+		delete(wanted, labelOf(text))
 	}
-	if len(wanted) == 0 || !strings.Contains(l.text, "]:") { // spares most changelogs the slow pattern
+	if len(wanted) == 0 {
 		return ""
 	}
 	var links, footnotes string // a link's definition would continue the text of a footnote above it
-	for _, text := range definition.FindAllString(strings.ReplaceAll(l.text, "\r\n", "\n"), -1) {
+	for _, d := range l.definitions() {
 		switch {
-		case !wanted[label(text)]:
-		case strings.HasPrefix(text, "[^"):
-			footnotes += text + "\n"
+		case !wanted[d.label]:
+		case strings.HasPrefix(d.text, "[^"):
+			footnotes += d.text + "\n"
 		default:
-			links += strings.TrimSpace(text) + "\n"
+			links += strings.TrimSpace(d.text) + "\n"
 		}
-		delete(wanted, label(text)) // the first definition counts
+		delete(wanted, d.label) // the first definition counts
 	}
 	return links + footnotes
 }

@@ -7,6 +7,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/text/textfile"
@@ -24,6 +25,8 @@ type Log struct {
 	plain bool   // the headings have no markup
 
 	onlyCR bool // the lines of the file end in carriage returns, which are line feeds in text
+
+	index *index // see [Log.Indexed]
 }
 
 // minPlainHeadings is how many lines must start with a version before they count as headings. One can be a coincidence.
@@ -126,24 +129,60 @@ func (l Log) Introduction() (text string, hasReleases bool) {
 	return l.text, false
 }
 
+// An index has what reading a section needs from the rest of the changelog.
+type index struct {
+	listings    map[string][]listing // by their versions, [withoutDash]
+	lists       func() map[string]int
+	definitions func() []definedLabel
+}
+
+// Indexed returns the changelog for a caller that reads many sections, and edits none. Otherwise,
+// each section costs another pass over the text.
+func (l Log) Indexed() Log {
+	l.index = &index{make(map[string][]listing), sync.OnceValue(l.countLists), sync.OnceValue(l.definitions)}
+	for s := range l.listings {
+		key := withoutDash(s.version)
+		l.index.listings[key] = append(l.index.listings[key], s)
+	}
+	return l
+}
+
+// A listing is a section with the lowest of the package's versions above it, which may be zero.
+type listing struct {
+	section
+	lowestAbove version.Version
+}
+
+func (l Log) listings(yield func(listing) bool) {
+	var lowest version.Version
+	for s := range l.sections {
+		if !yield(listing{s, lowest}) {
+			return
+		}
+		v, err := version.SemVer{}.Parse(s.version)
+		if err == nil && s.label == l.label && (lowest.IsZero() || v.Compare(lowest) < 0) {
+			lowest = v
+		}
+	}
+}
+
 // find returns the section of a version. It skips a heading such as "Rust 0.11.0" below lower versions, which is about
 // another product.
 func (l Log) find(text string) (section, bool) {
-	if text == "" {
+	key, listings := withoutDash(text), l.listings
+	switch {
+	case text == "":
 		return section{}, false
-	}
-	if !strings.Contains(l.text, version.ParseAny(text).Final().String()) && !strings.Contains(l.text, text) {
+	case l.index != nil:
+		listings = slices.Values(l.index.listings[key])
+	case !strings.Contains(l.text, version.ParseAny(text).Final().String()) && !strings.Contains(l.text, text):
 		return section{}, false
 	}
 	want, _ := version.SemVer{}.Parse(text) // if it is invalid, nothing is lower
-	belowLower := false
-	for s := range l.sections {
-		ours := s.label == l.label
-		if withoutDash(s.version) == withoutDash(text) && (ours || !belowLower) {
-			return s, true
-		}
-		if v, err := (version.SemVer{}).Parse(s.version); err == nil && ours && v.Compare(want) < 0 {
-			belowLower = true
+	for s := range listings {
+		isBelowLower := !s.lowestAbove.IsZero() && s.lowestAbove.Compare(want) < 0
+		if withoutDash(s.version) == key && (s.label == l.label || !isBelowLower) {
+			return s.section, true
 		}
 	}
 	return section{}, false

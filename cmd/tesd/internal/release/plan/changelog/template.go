@@ -76,6 +76,9 @@ func withoutEmptyHeadings(notes string, canGo func(h heading, text string) bool,
 
 // countLists returns how often a list directly follows each title.
 func (l Log) countLists() map[string]int {
+	if l.index != nil {
+		return l.index.lists()
+	}
 	counts := make(map[string]int)
 	for h := range l.headings() {
 		if firstBullet.MatchString(strings.TrimLeft(l.text[h.end:], "\r\n")) {
