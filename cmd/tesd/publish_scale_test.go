@@ -28,37 +28,57 @@ type monorepoSize struct{ packages, fixes, changesets int }
 // newMonorepo generates tagged packages that depend on each other as a tree, followed by fixes and changesets that take
 // turns among them. The packages are in folders of 50.
 func newMonorepo(tb testing.TB, size monorepoSize) *monorepo {
-	testenv.Need(tb, "git")
-	var script strings.Builder
-	clock := 1700000000
-	commit := func(message string) {
-		clock++
-		fmt.Fprintf(&script, "commit refs/heads/main\ncommitter Ada <ada@example.com> %d +0000\ndata %d\n%s\n", clock, len(message), message)
-	}
-	file := func(name, text string) { fmt.Fprintf(&script, "M 644 inline %s\ndata %d\n%s\n", name, len(text), text) }
+	var script importScript
 	folder := func(i int) string { return fmt.Sprintf("p/%d/%d", i/50, i) }
-	commit("chore: start")
-	file("package.json", `{"name": "root", "private": true, "workspaces": ["p/*/*"]}`)
-	file("package-lock.json", "{}")
-	file(folder(0)+"/package.json", `{"name": "p0", "version": "1.0.0"}`)
+	script.commit("chore: start")
+	script.file("package.json", `{"name": "root", "private": true, "workspaces": ["p/*/*"]}`)
+	script.file("package-lock.json", "{}")
+	script.file(folder(0)+"/package.json", `{"name": "p0", "version": "1.0.0"}`)
 	for i := 1; i < size.packages; i++ {
-		file(folder(i)+"/package.json", fmt.Sprintf(`{"name": "p%d", "version": "1.0.0", "dependencies": {"p%d": "~1.0.0"}}`, i, i/2))
+		script.file(folder(i)+"/package.json", fmt.Sprintf(`{"name": "p%d", "version": "1.0.0", "dependencies": {"p%d": "~1.0.0"}}`, i, i/2))
 	}
 	for i := range size.changesets {
-		file(".changeset/config.json", `{"baseBranch": "main"}`)
-		file(fmt.Sprintf(".changeset/c%d.md", i), fmt.Sprintf("---\np%d: minor\n---\n\nChange %[1]d\n", i))
+		script.file(".changeset/config.json", `{"baseBranch": "main"}`)
+		script.file(fmt.Sprintf(".changeset/c%d.md", i), fmt.Sprintf("---\np%d: minor\n---\n\nChange %[1]d\n", i))
 	}
 	for i := range size.packages {
-		fmt.Fprintf(&script, "reset refs/tags/p%d@1.0.0\nfrom refs/heads/main\n", i)
+		script.tag(fmt.Sprintf("p%d@1.0.0", i))
 	}
 	for i := range size.fixes {
-		commit(fmt.Sprint("fix: bug ", i))
-		file(folder(i%size.packages)+"/index.js", fmt.Sprint(i))
+		script.commit(fmt.Sprint("fix: bug ", i))
+		script.file(folder(i%size.packages)+"/index.js", fmt.Sprint(i))
 	}
+	return script.checkOut(tb)
+}
+
+// An importScript describes a history for "git fast-import".
+type importScript struct {
+	strings.Builder
+	commits int
+}
+
+func (s *importScript) commit(message string) {
+	s.commits++
+	const format = "commit refs/heads/main\ncommitter Ada <ada@example.com> %d +0000\ndata %d\n%s\n"
+	fmt.Fprintf(s, format, 1700000000+s.commits, len(message), message)
+}
+
+// file adds a file to the last commit.
+func (s *importScript) file(name, text string) {
+	fmt.Fprintf(s, "M 644 inline %s\ndata %d\n%s\n", name, len(text), text)
+}
+
+// tag names the last commit, which then takes no more files.
+func (s *importScript) tag(name string) {
+	fmt.Fprintf(s, "reset refs/tags/%s\nfrom refs/heads/main\n", name)
+}
+
+func (s *importScript) checkOut(tb testing.TB) *monorepo {
+	testenv.Need(tb, "git")
 	m := &monorepo{tb, tb.TempDir(), append(gitEnviron(), "PATH="+os.Getenv("PATH"), "TESD_ENDPOINTS="+clienttest.New(tb).URL)}
 	m.env = append(m.env, "GOGC=100") // Go's default; otherwise the test binary trades memory for time
 	m.run("git", "init", "-q", "-b", "main")
-	m.runWithInput(script.String(), "git", "fast-import", "--quiet")
+	m.runWithInput(s.String(), "git", "fast-import", "--quiet")
 	m.run("git", "pack-refs", "--all")
 	m.run("git", "reset", "-q", "--hard")
 	return m

@@ -3,6 +3,7 @@ package adopt
 import (
 	"context"
 	"fmt"
+	"maps"
 	"path"
 	"regexp"
 	"slices"
@@ -65,11 +66,9 @@ func (s *copySearch) findFollowers(ctx context.Context) (found []finding, err er
 			names = append(names, earlier.revisions()...)
 		}
 	}
-	slices.Sort(names)
-	files, err := s.repo.Blobs(ctx, slices.Compact(names))
-	texts := make(map[string]string)
-	for name, content := range files {
-		texts[name] = withoutNoise("\n" + strings.TrimPrefix(string(content), textfile.ByteOrderMark) + "\n")
+	texts, err := s.readRevisions(ctx, names)
+	if err != nil {
+		return nil, err
 	}
 	confirmed := make(map[string]bool)
 	for _, m := range mentions {
@@ -92,7 +91,27 @@ func (s *copySearch) findFollowers(ctx context.Context) (found []finding, err er
 		}
 		found = append(found, f)
 	}
-	return found, err
+	return found, nil
+}
+
+// readRevisions returns the files that are named as COMMIT:PATH. It reads equal ones only once,
+// because most files are the same at the tags of all packages.
+func (s *copySearch) readRevisions(ctx context.Context, names []string) (map[string]lineSet, error) {
+	slices.Sort(names)
+	ids, err := s.repo.BlobIDs(ctx, slices.Compact(names))
+	if err != nil {
+		return nil, err
+	}
+	blobs, err := s.repo.Blobs(ctx, slices.Compact(slices.Sorted(maps.Values(ids))))
+	byID, byName := make(map[string]lineSet), make(map[string]lineSet)
+	for name, id := range ids {
+		if content, ok := blobs[id]; ok {
+			byID[id] = linesOf(content)
+			delete(blobs, id)
+		}
+		byName[name] = byID[id]
+	}
+	return byName, err
 }
 
 // key is the same for the mentions that are confirmed together. A newer install instruction follows one that starts the same.
@@ -199,30 +218,67 @@ func (m *mention) revisions() []string {
 	return []string{m.from.Commit + ":" + m.path, m.to.Commit + "^:" + m.path, m.to.Commit + ":" + m.path}
 }
 
-// noise matches what can change beside a copy: line ends, the comma that the last item of a list gains, dates, and the
-// quotes that a version such as 6.10 needs in YAML.
-var noise = lazyregexp.New(`(?m),?\r?$|\b20\d\d-\d\d-\d\d\b|"(\d+\.\d+)"`)
+// A lineSet has the lines of a file, [withoutNoise]. It is nil for a missing file.
+type lineSet map[string]bool
 
-func withoutNoise(text string) string { return noise.ReplaceAllString(text, "$1") }
+func linesOf(content []byte) lineSet {
+	lines := make(lineSet)
+	for line := range strings.SplitSeq(strings.TrimPrefix(string(content), textfile.ByteOrderMark), "\n") {
+		if line = withoutNoise(line); !lines[line] {
+			lines[strings.Clone(line)] = true
+		}
+	}
+	return lines
+}
 
-func (m *mention) wholeLine() string { return "\n" + m.before + m.text + m.after + "\n" }
+// hasLine reports whether the file has a line, apart from noise.
+func (lines lineSet) hasLine(line string) bool { return lines[withoutNoise(line)] }
+
+// hasPart reports whether a line contains a text, apart from noise. The text can end with a line feed.
+func (lines lineSet) hasPart(text string) bool {
+	text, isAtEnd := strings.CutSuffix(text, "\n")
+	text = withoutNoise(text)
+	for line := range lines {
+		if strings.HasSuffix(line, text) || !isAtEnd && strings.Contains(line, text) {
+			return true
+		}
+	}
+	return false
+}
+
+var dateOrQuotedNumber = lazyregexp.New(`\b20\d\d-\d\d-\d\d\b|"(\d+\.\d+)"`)
+
+// These start with a literal, so they reject most lines much faster than dateOrQuotedNumber does.
+var mayHaveDate, mayHaveNumber = lazyregexp.New(`20\d\d-`), lazyregexp.New(`"\d+\.\d+"`)
+
+// withoutNoise removes from a line what can change beside a copy: a carriage return, the comma that
+// the last item of a list gains, dates, and the quotes that a version such as 6.10 needs in YAML.
+func withoutNoise(line string) string {
+	line = strings.TrimSuffix(strings.TrimSuffix(line, "\r"), ",")
+	if mayHaveDate.MatchString(line) || mayHaveNumber.MatchString(line) {
+		return dateOrQuotedNumber.ReplaceAllString(line, "$1")
+	}
+	return line
+}
+
+func (m *mention) wholeLine() string { return m.before + m.text + m.after }
 
 // changed reports whether a part of the line has the version of one of the earlier tags only in the text before, and that
-// of the later tag only in the text after.
-func (m *mention) changed(part, before, after string, earlier ...plan.ReleaseTag) bool {
-	onlyIn := func(text, other string, tag plan.ReleaseTag) bool {
-		then := withoutNoise(strings.ReplaceAll(part, m.text, m.spell(tag.Version)))
-		return strings.Contains(text, then) && !strings.Contains(other, then)
+// of the later tag only in the text after. has looks for that part.
+func (m *mention) changed(has func(lineSet, string) bool, part string, before, after lineSet, earlier ...plan.ReleaseTag) bool {
+	onlyIn := func(text, other lineSet, tag plan.ReleaseTag) bool {
+		then := strings.ReplaceAll(part, m.text, m.spell(tag.Version))
+		return has(text, then) && !has(other, then)
 	}
 	return onlyIn(after, before, m.to) && slices.ContainsFunc(earlier, func(t plan.ReleaseTag) bool { return onlyIn(before, after, t) })
 }
 
 // followed reports whether the whole line went from the earlier version to the later one. texts has the revisions of
-// the file, without noise.
-func (m *mention) followed(texts map[string]string) bool {
+// the file.
+func (m *mention) followed(texts map[string]lineSet) bool {
 	names := m.revisions()
 	from, parent, to := texts[names[0]], texts[names[1]], texts[names[2]]
-	return m.changed(m.wholeLine(), from, to, m.from) || m.changed(m.wholeLine(), parent, to, m.from)
+	return m.changed(lineSet.hasLine, m.wholeLine(), from, to, m.from) || m.changed(lineSet.hasLine, m.wholeLine(), parent, to, m.from)
 }
 
 // nearby is how many bytes before a version must have stayed the same, if the line says what it is the version of.
@@ -230,7 +286,7 @@ const nearby = 20
 
 // isConfirmed reports whether the line followed the version change. If it says what it is the version of, it may also
 // have caught up late, or from an older release, and only the text near the version must have stayed the same.
-func (m *mention) isConfirmed(texts map[string]string) bool {
+func (m *mention) isConfirmed(texts map[string]lineSet) bool {
 	if m.followed(texts) {
 		return true
 	} else if m.format != wholeFormat {
@@ -241,22 +297,22 @@ func (m *mention) isConfirmed(texts map[string]string) bool {
 	keyed := versionKey.MatchString(m.before) && !workspace.IsManifest(m.path)
 	namedInProse := m.named && !isData(m.path)
 	switch {
-	case annotation.MatchString(m.after) && strings.Contains(to, m.text):
+	case annotation.MatchString(m.after) && to.hasPart(m.text):
 		return true
 	case path.Base(m.path) == "conf.py" && strings.HasPrefix(m.before, "release = "):
 		return true
 	case (namedInProse || strings.Contains(path.Base(m.path), "version")) && m.caughtUp(from, to):
 		return true
-	case keyed && len(m.before) > nearby && m.changed(m.before[len(m.before)-nearby:]+m.text+(m.after + "\n")[:1], from, to, m.from):
+	case keyed && len(m.before) > nearby && m.changed(lineSet.hasPart, m.before[len(m.before)-nearby:]+m.text+(m.after + "\n")[:1], from, to, m.from):
 		return true
 	}
-	return (keyed || namedInProse) && m.changed(m.wholeLine(), from, to, m.pkg.Tags...)
+	return (keyed || namedInProse) && m.changed(lineSet.hasLine, m.wholeLine(), from, to, m.pkg.Tags...)
 }
 
 // caughtUp reports whether the line was right at the first tag, and got the version of the second only after that tag.
-func (m *mention) caughtUp(from, to string) bool {
-	previous := withoutNoise(strings.ReplaceAll(m.wholeLine(), m.text, m.from.Version.String()))
-	lagged := strings.Contains(from, previous) && strings.Contains(to, previous) && !strings.Contains(to, m.text)
+func (m *mention) caughtUp(from, to lineSet) bool {
+	previous := strings.ReplaceAll(m.wholeLine(), m.text, m.from.Version.String())
+	lagged := from.hasLine(previous) && to.hasLine(previous) && !to.hasPart(m.text)
 	return lagged && m.text == m.to.Version.String()
 }
 

@@ -33,28 +33,29 @@ func (r *Repo) isPartial() bool {
 // "git cat-file" calls the remote once for each object that it lacks, whereas "git pack-objects"
 // asks for all of them at once. The pack that it prints is of no use.
 func (r *Repo) prefetch(ctx context.Context, names []string) {
-	ids := r.idsOf(ctx, names)
+	ids, _ := r.BlobIDs(ctx, names)
 	if len(ids) < 2 {
 		return
 	}
 	args := []string{"pack-objects", "--stdout", "--quiet", "--window=0"}
-	_ = r.stream(ctx, strings.Join(ids, "\n")+"\n", args, func(pack *bufio.Reader) error {
+	_ = r.stream(ctx, strings.Join(slices.Collect(maps.Values(ids)), "\n")+"\n", args, func(pack *bufio.Reader) error {
 		_, err := pack.WriteTo(io.Discard)
 		return err
 	})
 }
 
-// idsOf returns the ids of the named files that exist. It reads only their folders, which a partial
-// clone usually has.
-func (r *Repo) idsOf(ctx context.Context, names []string) (ids []string) {
+// BlobIDs returns the ids of the named files that exist, by name. It understands the same names as
+// [Repo.prefetch], and reads only their folders, which a partial clone usually has.
+func (r *Repo) BlobIDs(ctx context.Context, names []string) (map[string]string, error) {
+	ids := make(map[string]string)
 	files := make(map[string]map[string]bool) // by "COMMIT:libs/ui/", and then by "package.json"
 	for _, name := range names {
 		revision, file, hasPath := strings.Cut(name, ":")
-		if !objectID.MatchString(revision) {
+		if !objectID.MatchString(revision) || strings.Contains(file, "\n") {
 			continue
 		}
 		if !hasPath {
-			ids = append(ids, name)
+			ids[name] = name
 			continue
 		}
 		dir, base := path.Split(file)
@@ -68,17 +69,17 @@ func (r *Repo) idsOf(ctx context.Context, names []string) (ids []string) {
 		files[folder][base] = true
 	}
 	if len(files) == 0 {
-		return ids
+		return ids, nil
 	}
-	trees, _ := r.readObjects(ctx, slices.Sorted(maps.Keys(files)))
+	trees, err := r.readObjects(ctx, slices.Sorted(maps.Keys(files)))
 	for folder, tree := range trees {
 		revision, _, _ := strings.Cut(folder, ":")
 		idSize := hex.DecodedLen(len(strings.TrimSuffix(revision, "^")))
 		visitTree(tree, idSize, func(name, id []byte) {
 			if files[folder][string(name)] {
-				ids = append(ids, hex.EncodeToString(id))
+				ids[folder+string(name)] = hex.EncodeToString(id)
 			}
 		})
 	}
-	return ids
+	return ids, err
 }
