@@ -101,16 +101,14 @@ func TestIndexOfUV(t *testing.T) {
 func TestAdviceForBuiltFiles(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
-	const setUp = `mkdir -p repo/src; cd repo; touch $CODE; echo target > .gitignore
+	const setUp = `mkdir -p repo/src; cd repo; echo > $CODE; echo target > .gitignore
 		printf '%s\n' '[package]' 'name = "wren"' 'version = "1.0.0"' 'edition = "2021"' > Cargo.toml
 		echo 'publish: {build: touch NOTICE}' > tesd.yaml; cargo generate-lockfile
 	`
 	for name, c := range map[string]struct{ settings, want string }{
 		"remove it in the build": {settings: "publish: {build: touch NOTICE; rm NOTICE}", want: "lacks NOTICE"},
 		"let prepare write it":   {settings: "prepare: touch NOTICE", want: "has NOTICE"},
-		"allow it": {
-			settings: "{publish: {build: touch NOTICE}, packages: {wren: {upload: cargo publish -p wren --allow-dirty}}}", want: "has NOTICE",
-		},
+		"name it":                {settings: "publish: {build: touch NOTICE, generated: [NOTICE]}", want: "has NOTICE"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -118,9 +116,10 @@ func TestAdviceForBuiltFiles(t *testing.T) {
 			p.env = append(p.env, "CODE=src/lib.rs", "SETTINGS="+c.settings)
 			p.sh(setUp + startWithFix)
 
-			p.sh("cd repo; ! tesd publish --upload", "they do not belong in the crate")
+			p.sh("cd repo; ! tesd publish --upload", `generated: ["NOTICE"]`)
 
-			p.sh(`cd repo; echo "$SETTINGS" > tesd.yaml; git commit -qam 'chore: follow the advice'; tesd publish --upload`, "uploaded wren@1.0.1")
+			p.sh(`cd repo; echo "$SETTINGS" > tesd.yaml; git commit -qam 'chore: follow the advice'
+				tesd publish --upload --dry-run; tesd publish --upload`, "uploaded wren@1.0.1")
 			p.sh(`cargo info wren@1.0.1 --registry local; crate=$(ls ~/.cargo/registry/cache/*/wren-1.0.1.crate)
 				if tar -tzf "$crate" | grep -q NOTICE; then echo has NOTICE; else echo lacks NOTICE; fi`, c.want)
 		})

@@ -165,6 +165,26 @@ func TestIgnoredFilesNeedNames(t *testing.T) {
 	}
 }
 
+// TestGreenDryRunIsBelieved checks, with each real package manager for npm, that the real run
+// follows its dry run, although the cache of the hook restores old times, and then does nothing.
+func TestGreenDryRunIsBelieved(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	for _, tool := range []string{"npm", "pnpm", "yarn", "bun"} {
+		t.Run(tool, func(t *testing.T) {
+			t.Parallel()
+			m := realManagers()[tool]
+			m.project += `
+				echo dist >> .gitignore
+				echo '[ -d dist ] || { mkdir dist; echo built > dist/a.js; touch -t 202001010000 dist/a.js; }' > restore.sh
+				npm pkg set main=dist/a.js scripts.prepack='sh restore.sh'`
+			p := m.start(t, tool, m.index(t))
+
+			p.sh("cd repo; tesd publish --index 127.0.0.1 --dry-run; tesd publish --index 127.0.0.1", "uploaded oak@1.0.1 with "+tool)
+		})
+	}
+}
+
 // TestSecretsThatLeaveNoTrace checks, with the real npm, that an ignored secret is also refused if
 // the package's folder does not have it after packing.
 func TestSecretsThatLeaveNoTrace(t *testing.T) {

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 )
 
@@ -150,4 +151,20 @@ func (r *Repo) Ignored(ctx context.Context) (map[string]bool, error) {
 		paths[strings.TrimSuffix(record, "/")] = true
 	})
 	return paths, err
+}
+
+// GrepLines returns each line of the files in the index that has a text, and some lines after it.
+func (r *Repo) GrepLines(ctx context.Context, text string, linesAfter int) (string, error) {
+	lines, err := r.run(ctx, "", "grep", "--cached", "--no-recurse-submodules", "--text", "-h", "--no-line-number", "--no-column", "--no-color",
+		"--after-context="+strconv.Itoa(linesAfter), "--fixed-strings", "-e", text)
+	if exitedWith(err, 1) {
+		return "", nil
+	}
+	return lines, err
+}
+
+// Untracked returns the files that git neither tracks nor ignores.
+func (r *Repo) Untracked(ctx context.Context) (names []string, err error) {
+	err = r.records(ctx, "", []string{"ls-files", "-z", "--others", "--exclude-standard"}, func(name string) { names = append(names, name) })
+	return names, err
 }

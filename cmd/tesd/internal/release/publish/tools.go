@@ -52,7 +52,8 @@ type commands struct {
 	plan     *plan.Plan
 	reserved *client.ReserveResponse
 
-	hasLeftovers bool // see [upload.PackOptions.HasLeftovers]
+	hasLeftovers bool     // see [upload.PackOptions.HasLeftovers]
+	prepared     []string // see [upload.PackOptions.Prepared]
 }
 
 func (a *attempt) commands() commands {
@@ -76,7 +77,12 @@ func (c commands) prepare(ctx context.Context) checkout.Prepare {
 
 // buildAndPack gives the manifests that keep a placeholder their real versions, runs the build script, and lets the uploader
 // pack and inspect the packages.
-func (c commands) buildAndPack(ctx context.Context, loan *checkout.Loan) ([]upload.Archive, error) {
+func (c commands) buildAndPack(ctx context.Context, loan *checkout.Loan) (_ []upload.Archive, err error) {
+	if c.isDryRun {
+		if c.prepared, err = c.checkout.Repo.Untracked(ctx); err != nil {
+			return nil, err
+		}
+	}
 	if hasUploads(c.uploader, c.plan) {
 		files, err := checkout.PlaceholderEdits(c.plan)
 		if err != nil {

@@ -68,5 +68,6 @@ func versionKey(base string) string {
 // IsFromPackageManager reports whether a package manager writes a file of an archive, and not the
 // build.
 func IsFromPackageManager(name string) bool {
-	return name == "Cargo.lock" || strings.HasPrefix(name, "node_modules/") || strings.Contains(name, ".egg-info/")
+	isLock := slices.Contains([]string{"Cargo.lock", "uv.lock", "poetry.lock", "npm-shrinkwrap.json"}, name)
+	return isLock || strings.HasPrefix(name, "node_modules/") || strings.Contains(name, ".egg-info/")
 }

@@ -97,6 +97,7 @@ type checkoutCase struct {
 	built     files // written after tesd has found the indexes; if it is set, the case is packed
 	inArchive files // replaces files in the archive; if it is set, the case is packed
 	unpacked  []string
+	prepared  []string // the built files that a release commit would have
 
 	environ    []string
 	indexes    indexes
@@ -158,6 +159,7 @@ func (c checkoutCase) open(t *testing.T, base files) *batch {
 	home := t.TempDir()
 	environ := append([]string{"PATH=" + os.Getenv("PATH"), "HOME=" + home}, c.environ...)
 	b := &batch{t: t, root: t.TempDir(), home: home, environ: environ}
+	b.prepared = c.prepared
 	b.execute = func(cmd *exec.Cmd) error { return c.execute(b, cmd) }
 	b.write(base)
 	b.write(c.files)

@@ -81,7 +81,7 @@ func TestCargoRegistryRefuses(t *testing.T) {
 	}
 }
 
-// TestCrateAwaitsScript checks that crates which need one with an upload script are uploaded without an inspection,
+// TestCrateAwaitsScript checks that crates which need one with an upload script are judged by their lists of files,
 // because Cargo cannot pack them earlier. Here shoal needs reef, which needs kelp. The independent tide is still
 // inspected.
 func TestCrateAwaitsScript(t *testing.T) {
@@ -96,7 +96,10 @@ func TestCrateAwaitsScript(t *testing.T) {
 	packages[0].Script = "cargo publish --allow-dirty --no-verify" // kelp
 	packages[3].Needs = nil                                        // tide
 	b := newBatch(t, f.dir+"/repo", f.index.Environ, packages)
-	if err := b.pack(); err != nil || !strings.HasSuffix(b.log, "without an inspection: reef@1.0.0, shoal@1.0.0\n") {
+	writeFile(t, f.dir, "repo/p/shoal/login.toml", "made up")
+	wantError(t, b.pack(), "cannot upload shoal with files that git does not track")
+	must(t, os.Remove(f.dir+"/repo/p/shoal/login.toml"))
+	if err := b.pack(); err != nil || !strings.HasSuffix(b.log, "the lists of files of reef@1.0.0, shoal@1.0.0\n") {
 		t.Fatalf("got %v after\n%s", err, b.log)
 	}
 	if len(b.archives) != 1 || b.archives[0].Name != "tide-1.0.0.crate" {

@@ -53,6 +53,8 @@ type nodeManager interface {
 	// The answer is empty, or fails with [nodeOtherVersions], if it selects none.
 	view(ctx context.Context, selector string, fields ...string) (string, error)
 
+	hooks() hookRunner
+
 	// dryRunner returns how a dry run can ask it for its registry, or nil if that is not harmless.
 	dryRunner() *dryRunner
 
@@ -104,6 +106,7 @@ func (p *nodePackage) followArchive(contents *archive.Archive) {
 func (p nodePackage) inspect(ctx context.Context, i *inspection) {
 	i.publicRule(i.LacksRepository && p.hasProvenance(ctx, i.artifact.destination),
 		`provenance without the field "repository". Set that field to the address of this repository`)
+	p.inspectLicense(i)
 }
 
 // spec returns NAME@VERSION as the registry lists it, without padding and build metadata.
@@ -173,14 +176,16 @@ func (p nodePackage) refuseOwnDirectory() error {
 // package.json, or else all that the top ignore file allows. Those in subfolders apply either way.
 func (p nodePackage) selection([]string) selection {
 	s := selection{dir: path.Join(p.Dir, p.ownDirectory()), excludeIn: p.ignoreFile}
+	// pnpm converts package.yaml, and adds the license of the root.
+	s.mayBeRemoved = func(name string) bool { return name != "package.json" && !license.MatchString(name) }
 	packageJSON := p.PackageJSON(s.dir)
 	s.include = patternsIn(packageJSON.Get("files"))
 	if s.include == nil {
 		s.exclude = p.ignoreFile(s.dir)
 	}
-	s.named = append(s.named, ".") // publishConfig.directory can be an ignored folder
+	s.named = append(s.named, ".") // publishConfig.directory can be an untracked folder
 	for _, field := range []string{"files", "main", "module", "types", "typings", "browser", "bin", "man", "exports"} {
-		s.named = slices.Concat(s.named, textsIn(packageJSON.Get(field)), textsIn(p.Manifest.Get("publishConfig", field)))
+		s.named = slices.Concat(s.named, textsIn(packageJSON.Get(field)), textsIn(p.packed.Get(field)), textsIn(p.Manifest.Get("publishConfig", field)))
 	}
 	return s
 }

@@ -10,6 +10,10 @@ import (
 type hookRunner struct {
 	*nodePackage
 
+	// omitted has those that precede packing, and included those that it runs by itself before it
+	// collects the files.
+	omitted, included []string
+
 	// runScript is the command that takes the name of a script. An earlier hook may have removed that script.
 	runScript []string
 
@@ -23,8 +27,18 @@ type hookRunner struct {
 
 func (p nodePackage) hasScript(name string) bool { return p.Manifest.Str("scripts", name) != "" }
 
-func (h hookRunner) beforePacking(ctx context.Context, o packing, names ...string) error {
-	return h.runHooks(ctx, o.run, nil, names)
+func (h hookRunner) beforePacking(ctx context.Context, o packing) error {
+	return h.runHooks(ctx, o.run, nil, h.omitted)
+}
+
+func (p nodePackage) runsHook(ctx context.Context) bool {
+	h := p.client.hooks()
+	hasHook := slices.ContainsFunc(slices.Concat(h.omitted, h.included), p.hasScript)
+	if !hasHook || h.disabled == nil {
+		return hasHook
+	}
+	disabled, err := h.disabled(ctx)
+	return !disabled && err == nil
 }
 
 func (h hookRunner) afterUpload(ctx context.Context, o Options) error {

@@ -2,12 +2,14 @@ package upload
 
 import (
 	"context"
+	"fmt"
 	"os"
 	"path"
 	"path/filepath"
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 )
 
@@ -44,4 +46,22 @@ func (p nodePackage) packTogether(ctx context.Context, o packing, args []string,
 // archiveName returns the name that npm gives an archive, such as acme-ui-1.2.0.tgz for @acme/ui.
 func archiveName(a workspace.Artifact) string {
 	return strings.NewReplacer("@", "", "/", "-").Replace(a.Name) + "-" + a.Version + ".tgz"
+}
+
+// license matches the names under which Lerna and pnpm look for the license of a folder.
+var license = lazyregexp.New(`^(?i)licen[cs]e([.-][^/]*)?$`)
+
+// inspectLicense finds a member that has lost the license of the root, which Lerna added as it
+// published. A repository with Changesets only uses Lerna to run scripts.
+func (p nodePackage) inspectLicense(i *inspection) {
+	if i.packed == nil || !p.has(p.Root, "lerna.json") || p.has(p.Root, ".changeset") || slices.ContainsFunc(i.packed, license.MatchString) {
+		return
+	}
+	for _, file := range i.tree.documents {
+		if base := path.Base(file); path.Dir(file) == p.Root && p.Dir != p.Root && license.MatchString(base) && !strings.Contains(base, "-") {
+			i.Defects = append(i.Defects, fmt.Sprintf("the archive lacks %s of the root, which Lerna would have added. "+
+				"Commit a copy in %s, or let git ignore that copy and make it with --build SCRIPT or the setting publish.build",
+				file, path.Join(p.Dir, p.ownDirectory())))
+		}
+	}
 }

@@ -23,6 +23,13 @@ type PackOptions struct {
 	HasBuild    bool      // the user has said what builds the packages, so old ignored files may be packed
 	DryRun      bool      // nothing will be uploaded, so the rules of the public indexes only warn
 
+	// Prepared lists the new files that tesd and the script "prepare" have written, if no commit has
+	// followed, as in a dry run. They count as tracked, because a release commit would have them.
+	Prepared []string
+
+	// Owners returns the IDs of the packages to which a file belongs. It is needed without HasBuild.
+	Owners func(file string) []string
+
 	// HasLeftovers is set if untracked files were set aside after [Batch.Check]. One of them may
 	// have chosen an index, so a package must then keep its destination, even if another one is
 	// allowed too.
@@ -81,6 +88,9 @@ var errPackApart = errors.New("the group cannot be packed in one call")
 type uninspectedError struct {
 	reason    string
 	artifacts []*artifact
+
+	// list returns the files that it would pack for one of them, from the folder of that one.
+	list func(ctx context.Context, a *artifact) ([]string, error)
 }
 
 func (e *uninspectedError) Error() string { return e.reason }
@@ -93,8 +103,9 @@ func (b *Batch) Pack(ctx context.Context, o PackOptions) ([]Archive, error) {
 	for i, a := range b.artifacts() {
 		a.folder = filepath.Join(o.Dir, fmt.Sprint(i))
 		a.files = nil
-		a.packsLate = false
+		a.listed = nil
 		a.isUploaded = false
+		a.isAbsent = false
 		if err := os.Mkdir(a.folder, 0o777); err != nil {
 			return nil, err
 		}
@@ -168,9 +179,11 @@ func (b *Batch) packGroup(ctx context.Context, members []*artifact, o PackOption
 		return b.packApart(ctx, members, o)
 	}
 	if skipped, ok := errors.AsType[*uninspectedError](err); ok {
-		b.warnf("%v, so these are uploaded without an inspection: %s", err, listPackages(skipped.artifacts))
+		b.logf("%v, so tesd only checks the lists of files of %s", err, listPackages(skipped.artifacts))
 		for _, a := range skipped.artifacts {
-			a.packsLate = true
+			if a.listed, err = skipped.list(ctx, a); err != nil {
+				return packFailure(a.pkg, err)
+			}
 		}
 		rest := slices.DeleteFunc(slices.Clone(members), func(a *artifact) bool { return slices.Contains(skipped.artifacts, a) })
 		if len(rest) == 0 {

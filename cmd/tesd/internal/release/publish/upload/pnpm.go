@@ -196,6 +196,8 @@ func (p pnpm) hooks() hookRunner {
 	const noInstall = "--config.verify-deps-before-run=false"
 	return hookRunner{
 		nodePackage: p.nodePackage,
+		omitted:     []string{"prepublishOnly", "prepublish"},
+		included:    []string{"prepack", "prepare"},
 		runScript:   []string{"pnpm", noInstall, "run", "--if-present"},
 		runOnly: func(name string) []string {
 			return []string{"pnpm", noInstall, "--config.enable-pre-post-scripts=false", "run", "--if-present", name}
@@ -208,7 +210,7 @@ func (p pnpm) hooks() hookRunner {
 }
 
 func (p pnpm) pack(ctx context.Context, a *artifact, o packing) error {
-	if err := p.hooks().beforePacking(ctx, o, "prepublishOnly", "prepublish"); err != nil {
+	if err := p.hooks().beforePacking(ctx, o); err != nil {
 		return err
 	}
 	return p.run(ctx, o.run, command{dir: p.Dir, args: []string{"pnpm", "pack", "--pack-destination=" + a.folder}})

@@ -66,11 +66,12 @@ func (b *Batch) proveEarlierUpload(ctx context.Context, a *artifact, o PackOptio
 	if !b.isSpent() || a.pkg.SkipsUpload {
 		return nil
 	}
-	if a.files == nil && !a.packsLate { // packing has failed
+	if a.files == nil && a.listed == nil { // packing has failed
 		return nil
 	}
 	return b.patiently(ctx, a, func() error {
-		if exists, _ := b.exists(ctx, a, fresh); !exists {
+		if exists, err := b.exists(ctx, a, fresh); !exists {
+			a.isAbsent = err == nil
 			return nil
 		}
 		if a.files == nil { // its dependencies are uploaded, so it can be packed now

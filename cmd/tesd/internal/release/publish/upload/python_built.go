@@ -2,6 +2,7 @@ package upload
 
 import (
 	"cmp"
+	"context"
 	"os"
 	"path"
 	"slices"
@@ -70,4 +71,21 @@ func isInWheel(name string, wheel []string) bool {
 	return slices.ContainsFunc(wheel, func(packed string) bool {
 		return strings.HasSuffix("/"+name, "/"+packed) || strings.Contains(packed, ".data/") && path.Base(packed) == path.Base(name)
 	})
+}
+
+// runsHook reports whether the build backend runs code of the project, or of a plugin.
+func (p pythonPackage) runsHook(context.Context) bool { return p.hasHook() }
+
+func (p pythonPackage) hasHook() bool {
+	build := p.Manifest.Get("tool", "hatch", "build")
+	hooks := cmp.Or(build.Get("hooks"), build.Get("targets", "sdist", "hooks"), build.Get("targets", "wheel", "hooks"),
+		p.Manifest.Get("tool", "poetry", "build"))
+	return hooks != nil || p.has(p.Dir, "setup.py") || p.has(p.Dir, "pdm_build.py")
+}
+
+// mayBeRemoved is [selection.mayBeRemoved]. The backends add files of their own to a source archive.
+func (p pythonPackage) mayBeRemoved() func(name string) bool {
+	hasHook := p.hasHook()
+	added := []string{"PKG-INFO", "setup.cfg", "setup.py", "pyproject.toml.orig", ".gitignore", ".hgignore"}
+	return func(name string) bool { return hasHook && !slices.Contains(added, name) }
 }

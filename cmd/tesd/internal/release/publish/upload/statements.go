@@ -16,7 +16,7 @@ import (
 type Permissions struct {
 	Indexes      map[string][]string // the setting publish.indexes: names and patterns, by index
 	OtherIndexes []string            // of --index
-	Generated    []string            // patterns of the ignored files that an archive may have
+	Generated    []string            // patterns of the untracked files that an archive may have
 }
 
 // A statement is a place in a committed file that names the index of an artifact.

@@ -220,7 +220,9 @@ func TestBuildCannotStateAnIndex(t *testing.T) {
 		"nothing changes":                {files: own, inArchive: own, want: house},
 		"the archive loses its registry": {files: own, inArchive: plain, wantRefusal: lost},
 		"the archive loses its scope":    {files: files{"package.json": publishing("@co:registry", house)}, inArchive: plain, wantRefusal: lost},
-		"the settings name it too":       {files: own, untracked: files{".npmrc": "registry=" + house}, inArchive: plain, want: house},
+		"the settings name it too": {
+			files: own, untracked: files{".npmrc": "registry=" + house}, unpacked: []string{".npmrc"}, inArchive: plain, want: house,
+		},
 		"the archive gains a registry":   {indexes: allPublic, inArchive: own, wantRefusal: added},
 		"the build edits the manifest":   {indexes: allPublic, built: own, wantRefusal: added},
 		"the build writes a scope":       {indexes: allPublic, built: files{".npmrc": "@co:registry=" + house}, wantRefusal: added},

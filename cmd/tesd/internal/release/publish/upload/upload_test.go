@@ -91,6 +91,7 @@ type batch struct {
 	home     string                // set only for a [checkoutCase]
 	execute  func(*exec.Cmd) error // runs a command that packs or uploads
 
+	prepared []string         // see [upload.PackOptions.Prepared]
 	archives []upload.Archive // set by pack
 	lastEnv  []string         // of the last upload of a [checkoutCase]
 
@@ -101,8 +102,10 @@ type batch struct {
 // newBatch returns a located batch for tests that are not about the statement of an index. As if by
 // --index, its packages may go to the public index, to loopback, and to two registries of Cargo.
 func newBatch(t *testing.T, root string, environ []string, packages []*upload.Package) *batch {
-	if output, err := exec.Command("git", "init", "-q", root).CombinedOutput(); err != nil {
-		t.Fatalf("git init: %v\n%s", err, output)
+	for _, args := range [][]string{{"init", "-q", root}, {"-C", root, "add", ".", ":!*/vendor"}} {
+		if output, err := exec.Command("git", args...).CombinedOutput(); err != nil {
+			t.Fatalf("git %s: %v\n%s", args, err, output)
+		}
 	}
 	b := &batch{t: t, root: root, checkout: upload.Open(root, environ), environ: environ, execute: (*exec.Cmd).Run}
 	b.checkout.OtherIndexes = []string{"public", "127.0.0.1", "own", "set"}
@@ -153,7 +156,7 @@ func (b *batch) offer(a workspace.Artifact) (workspace.Offer, error) {
 
 func (b *batch) pack() (err error) {
 	run := func(ctx context.Context, _ *upload.Package, cmd *exec.Cmd) error { return b.run(ctx, cmd) }
-	b.archives, err = b.Pack(b.t.Context(), upload.PackOptions{Dir: b.t.TempDir(), Uncommitted: true, HasBuild: true, Run: run})
+	b.archives, err = b.Pack(b.t.Context(), upload.PackOptions{Dir: b.t.TempDir(), Uncommitted: true, HasBuild: true, Prepared: b.prepared, Run: run})
 	return err
 }
 

@@ -1,6 +1,6 @@
 // Package archive reads the archives that package managers upload, and finds the mistakes that make one useless.
 //
-// It judges an archive by its content alone, as the user who installs it would. Archives are read as streams, so memory
+// It judges an archive by its content, as the user who installs it would. Archives are read as streams, so memory
 // grows with the number of files, but not with their size.
 package archive
 
@@ -8,11 +8,14 @@ import (
 	"archive/tar"
 	"archive/zip"
 	"bufio"
+	"bytes"
 	"compress/gzip"
 	"context"
+	"crypto/sha256"
 	"errors"
 	"fmt"
 	"io"
+	"io/fs"
 	"os"
 	"path"
 	"path/filepath"
@@ -67,15 +70,43 @@ type Archive struct {
 	Size  int64    // in bytes, compressed
 	Files []string // sorted, without links, and without the folder that encloses everything in a tar file
 
+	Digests map[string]Digest   // of each file
+	Keys    map[string][]Digest // by file; see [Keys]
+
+	// Project is the folder that was packed. The caller can set it, so that [Archive.Inspect] can
+	// tell a module that was left out from that of a dependency.
+	Project fs.FS
+
+	buffer      *bufio.Reader // for each file in turn
 	format      format
 	manifest    []byte
 	entryPoints []byte   // the file in which a wheel declares its programs
 	pointers    []string // the files that are pointers of Git LFS
 }
 
+func newArchive() *Archive {
+	return &Archive{Digests: make(map[string]Digest), Keys: make(map[string][]Digest), buffer: NewKeyReader(nil)}
+}
+
+// ReadLoose reads the files that an archive would have. The result has no manifest, so it is not
+// for [Archive.Inspect]. It leaves out the missing files, which the package manager generates.
+func ReadLoose(dir string, names []string) (*Archive, error) {
+	a := newArchive()
+	for _, name := range names {
+		content, err := os.ReadFile(filepath.Join(dir, name))
+		if err == nil {
+			err = a.add(name, int64(len(content)), bytes.NewReader(content))
+		}
+		if err != nil && !errors.Is(err, fs.ErrNotExist) {
+			return nil, err
+		}
+	}
+	return a, nil
+}
+
 // Read reads a whole archive, and verifies its checksums.
 func Read(ctx context.Context, file string) (_ *Archive, err error) {
-	a := &Archive{}
+	a := newArchive()
 	a.format, _ = formatOf(file) // walk reports an unknown one
 	if a.Size, err = walk(ctx, file, a.add); err != nil {
 		return nil, err
@@ -128,11 +159,19 @@ func (a *Archive) add(name string, size int64, content io.Reader) error {
 	if isKept && size > maxManifestSize {
 		return fmt.Errorf("%s has %d bytes", name, size)
 	}
-	if !isKept && size >= maxPointerSize {
-		_, err := io.Copy(io.Discard, content)
-		return err
+	var kept bytes.Buffer
+	digest := sha256.New()
+	content = io.TeeReader(content, digest)
+	if isKept || size < maxPointerSize {
+		content = io.TeeReader(content, &kept)
 	}
-	text, err := io.ReadAll(content)
+	a.buffer.Reset(content)
+	keys, err := Keys(a.buffer)
+	if keys != nil {
+		a.Keys[name] = keys
+	}
+	a.Digests[name] = Digest(digest.Sum(nil))
+	text := kept.Bytes()
 	switch {
 	case isManifest:
 		a.manifest = text
@@ -195,11 +234,10 @@ func walkZip(f *os.File, size int64, visit visitor) error {
 	return nil
 }
 
-// Findings are the mistakes in an archive. Each refusal and warning is a sentence, often followed by advice.
+// Findings are the mistakes in an archive. Each refusal and defect is a sentence, often followed by advice.
 type Findings struct {
 	Refusals []string // the archive must not be uploaded
-	Defects  []string // like refusals, but a release that has begun may still finish
-	Warnings []string
+	Defects  []string // like refusals, but somebody can accept them to finish a release that has begun
 
 	// Only the public indexes refuse these, so the caller decides, which knows the index.
 	URLRequirements []string // the names of the Python requirements that are URLs
@@ -214,10 +252,6 @@ func (f *Findings) refuse(format string, args ...any) {
 
 func (f *Findings) defect(format string, args ...any) {
 	f.Defects = append(f.Defects, fmt.Sprintf(format, args...))
-}
-
-func (f *Findings) warn(format string, args ...any) {
-	f.Warnings = append(f.Warnings, fmt.Sprintf(format, args...))
 }
 
 // refuseIdentity refuses an archive of another package or version. The advice fits the usual cause in its ecosystem.

@@ -13,8 +13,10 @@ import (
 	"regexp"
 	"runtime"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
+	"testing/fstest"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload/archive"
 )
@@ -62,13 +64,14 @@ func read(t *testing.T, name string, data []byte) (*archive.Archive, error) {
 const noFindings = ""
 
 // wantFindings inspects an archive of kelp 1.0.0. want matches all findings, each after its kind,
-// such as "refusal: ".
+// such as "refusal: ". The project has the Python module tools.age.
 func wantFindings(t *testing.T, want, name string, files ...string) {
 	t.Helper()
 	a, err := read(t, name, pack(t, name, files...))
 	if err != nil {
 		t.Fatal(err)
 	}
+	a.Project = fstest.MapFS{"src/tools/age.py": {}}
 	findings := a.Inspect("kelp", "1.0.0")
 	var lines []string
 	for _, text := range findings.Refusals {
@@ -76,9 +79,6 @@ func wantFindings(t *testing.T, want, name string, files ...string) {
 	}
 	for _, text := range findings.Defects {
 		lines = append(lines, "defect: "+text)
-	}
-	for _, text := range findings.Warnings {
-		lines = append(lines, "warning: "+text)
 	}
 	if want != "" {
 		want += ".*"
@@ -91,7 +91,8 @@ func wantFindings(t *testing.T, want, name string, files ...string) {
 // TestNodePackages checks the findings for an npm archive of kelp 1.0.0. A case has further fields of package.json, the
 // other files in the archive, and a regular expression for the findings.
 func TestNodePackages(t *testing.T) {
-	const good, noCode, partial = "", "refusal: the archive has no code.*: ", "warning: .*: "
+	const good, noCode, partial = "", "refusal: the archive has no code.*: ", "defect: the archive lacks these files.*: "
+	const noTypes = "defect: the archive lacks these declarations.*: "
 	for _, c := range []struct{ fields, files, want string }{
 		{`"version": "0.9.0"`, "", `refusal: .*"0.9.0", but the release is kelp 1.0.0`},
 		{`"name": "reef"`, "", `refusal: .*"reef"`},
@@ -114,15 +115,43 @@ func TestNodePackages(t *testing.T) {
 		{`"main": "dist"`, "dist/a.js", noCode + "dist"},
 		{`"main": "."`, "index.js", good},
 		{`"main": "../a.js"`, "a.js", noCode},
-		{`"main": "dist/a.js"`, "index.js", "warning: the archive lacks dist/a.js"},
+		{`"main": "dist/a.js"`, "index.js", partial + "dist/a.js"},
 		{`"main": "dist/a.js", "exports": "./dist/a.js"`, "index.js", noCode + "dist/a.js"},
 		{`"main": "./index.js"`, "", good},
 		{`"main": "index.js", "bin": "cli.js"`, "", noCode + "cli.js"},
 		{`"main": "", "bin": {}, "exports": null`, "", good},
 		{`"main": false, "scripts": [], "dependencies": []`, "", good},
 		{`"main": "a.js", "scripts": {"postinstall": "make"}`, "", partial + "a.js"},
-		{`"main": "build/a.node"`, "binding.gyp", partial + "build/a.node"},
+		{`"main": "lib", "scripts": {"postinstall": "make"}`, "", partial + "lib"},
+		{`"main": "build/a.node"`, "binding.gyp", good},
+		{`"main": "build/Release/a"`, "binding.gyp", good},
+		{`"main": "build/a.node"`, "", noCode},
+		{`"bin": "./bin/a.js", "scripts": {"install": "fetch"}`, "", good},
+		{`"bin": "bin/a", "exports": "./a.js", "scripts": {"install": "fetch"}`, "", partial + `a.js\.`},
+		{`"bin": "cli.js", "main": "a.js"`, "cli.js", partial + "a.js"},
 		{`"main": "a.js", "scripts": {"prepack": "make"}`, "", noCode},
+
+		// Declarations that are named must be where TypeScript looks.
+		{`"main": "a.js", "types": "types/a.d.ts"`, "a.js", noTypes + "types/a.d.ts"},
+		{`"main": "a.js", "typings": "b.d.ts", "types": "c.d.ts"`, "a.js c.d.ts", noTypes + "b.d.ts"},
+		{`"main": "a.js", "types": "./types/a"`, "a.js types/a.d.ts", good},
+		{`"main": "a.js", "types": "types/"`, "a.js types/index.d.ts", good},
+		{`"main": "a.js", "types": "src/a.d.ts"`, "a.js src/a.ts", good},
+		{`"main": "a.js", "types": "a.js"`, "a.js", good},
+		{`"main": "lib/a", "types": "src/a.ts"`, "lib/a.js lib/a.d.ts", good},
+		{`"main": "lib/a.js", "types": "a.d.ts"`, "lib/a.js index.d.ts", good},
+		{`"main": "a.mjs", "types": "b.d.ts"`, "a.mjs a.d.ts", noTypes + "b.d.ts"},
+		{`"main": "a.js", "types": "b.d.ts", "typesVersions": {"*": {"*": ["ts/*"]}}`, "a.js ts/b.d.ts", good},
+		{`"exports": "./a.mjs", "types": "b.d.ts"`, "a.mjs a.d.mts", good},
+		{`"exports": {"types": "./b.d.ts", "import": "./a.mjs"}`, "a.mjs a.d.mts", good},
+		{`"exports": {"types": "./b.d.ts", "import": "./a.mjs"}, "types": "c.d.ts"`, "a.mjs c.d.ts", noTypes + "b.d.ts"},
+		{`"exports": {"types": "./b", "default": "./a.js"}`, "a.js b.d.ts", noTypes + "b"},
+		{`"exports": {"types@<5": "./old.d.ts", "types": "./b.d.ts", "default": "./a.js"}`, "a.js b.d.ts", good},
+		{`"exports": {"types": {"import": "./b.d.mts", "require": "./b.d.cts"}, "default": "./a.js"}`, "a.js b.d.mts", noTypes + "b.d.cts"},
+		{`"exports": {".": "./a.js", "./b": {"import": {"types": "./c.d.ts", "default": "./b.js"}}}`, "a.js b.js", noTypes + "c.d.ts"},
+		{`"exports": {".": "./a.js", "./b": {"types": "./b.d.ts"}}`, "a.js", noTypes + "b.d.ts"},
+		{`"exports": {".": "./a.js", "./test": {"types": "./test.ts", "default": "./test.ts"}}`, "a.js", good},
+		{`"exports": {".": "./a.js", "./*": {"types": "./*.d.ts"}}`, "a.js", good},
 
 		// TypeScript needs an entry point, unless there is JavaScript.
 		{`"type": "module"`, "src/a.ts", "defect: the archive has TypeScript sources, but no entry point"},
@@ -186,10 +215,12 @@ func TestPythonPackages(t *testing.T) {
 	}
 }
 
-// TestWheelsWithoutCode checks that a wheel has a defect if it declares a program, but has neither
-// code nor a dependency that could provide it.
-func TestWheelsWithoutCode(t *testing.T) {
-	const program, noCode = "[console_scripts]\nkelp = kelp:main\n", "defect: the wheel has no code"
+// TestModulesOfPrograms checks that a wheel has a defect if it lacks the module of a program,
+// unless a dependency may have it.
+func TestModulesOfPrograms(t *testing.T) {
+	const program, noCode = "[console_scripts]\nkelp = kelp:main\n", "defect: the wheel lacks these modules.*: "
+	const reef = "Requires-Dist: reef\n"
+	programIn := func(module string) string { return "[console_scripts]\nkelp = " + module + ":main [extra]\n" }
 	for _, c := range []struct{ name, entryPoints, requirement, file, want string }{
 		{name: "a console program", entryPoints: program, file: "kelp/py.typed", want: noCode},
 		{name: "a graphical program", entryPoints: "[gui_scripts]\r\nkelp=kelp:main", file: "kelp/py.typed", want: noCode},
@@ -203,6 +234,14 @@ func TestWheelsWithoutCode(t *testing.T) {
 		{name: "an extension module", entryPoints: program, file: "kelp.cpython-313-x86_64-linux-gnu.so", want: ""},
 		{name: "code in the data folder", entryPoints: program, file: "kelp-1.0.0.data/purelib/kelp.py", want: ""},
 		{name: "a dependency", entryPoints: program, requirement: "Requires-Dist: reef\n", file: "kelp/py.typed", want: ""},
+		{name: "a module of the project", entryPoints: programIn("tools.age"), requirement: reef, file: "kelp.py", want: noCode + "tools.age"},
+		{name: "one of a packed package", entryPoints: programIn("kelp.cli"), requirement: reef, file: "kelp/__init__.py", want: noCode + "kelp.cli"},
+		{name: "a misspelled one", entryPoints: programIn("klep"), file: "kelp.py", want: noCode + "klep"},
+		{name: "a shared namespace", entryPoints: programIn("sea.reef"), requirement: reef, file: "sea/kelp/__init__.py", want: ""},
+		{name: "within an extension", entryPoints: programIn("kelp.cli"), file: "kelp.abi3.so", want: ""},
+		{name: "behind a .pth file", entryPoints: program, file: "kelp.pth", want: ""},
+		{name: "one of Python's own", entryPoints: programIn("http.server"), file: "kelp.py", want: ""},
+		{name: "a plugin", entryPoints: "[pytest11]\nkelp = other:main", file: "kelp.py", want: ""},
 		{name: "no entry points", file: "kelp-1.0.0.data/scripts/kelp", want: ""},
 		{name: "empty sections", entryPoints: "[console_scripts]\n\n[gui_scripts]\n", file: "kelp/icon.png", want: ""},
 	} {
@@ -210,6 +249,48 @@ func TestWheelsWithoutCode(t *testing.T) {
 			wantFindings(t, c.want, "a.whl", "kelp-1.0.0.dist-info/METADATA", "Name: kelp\nVersion: 1.0.0\n"+c.requirement,
 				"kelp-1.0.0.dist-info/entry_points.txt", c.entryPoints, c.file, "")
 		})
+	}
+}
+
+// TestKeys checks that a private key has one digest however it is written, and that a text without
+// a body is no key.
+func TestKeys(t *testing.T) {
+	body := "M" + strings.Repeat("a/b+c", 13)[:63] + "\nlast==\n"
+	armor := func(label, body string) string {
+		return "-----BEGIN " + label + "-----\n" + body + "-----END " + label + "-----\n"
+	}
+	keysIn := func(text string) []archive.Digest {
+		a, err := read(t, "a.tgz", pack(t, "a.tgz", "package.json", "{}", "file", text))
+		if err != nil {
+			t.Fatal(err)
+		}
+		return a.Keys["file"]
+	}
+	key := armor("PRIVATE KEY", body)
+	want := keysIn(key)
+	if len(want) != 1 {
+		t.Fatalf("got %d keys in a plain file, want 1", len(want))
+	}
+	for name, text := range map[string]string{
+		"with CRLF":               strings.ReplaceAll(key, "\n", "\r\n"),
+		"indented":                strings.ReplaceAll(key, "\n", "\n    "),
+		"on one line":             strings.ReplaceAll(key, "\n", " "),
+		"in JSON":                 strings.ReplaceAll(strconv.Quote(key), "/", `\/`),
+		"in a source map":         strconv.Quote(strconv.Quote(key)),
+		"in joined strings":       strings.ReplaceAll(key, "\n", "\\n' +\n  '"),
+		"encrypted":               armor("RSA PRIVATE KEY", "Proc-Type: 4,ENCRYPTED\nDEK-Info: AES-128-CBC,00\n\n"+body),
+		"of PGP":                  armor("PGP PRIVATE KEY BLOCK", "\n"+body),
+		"across the buffer's end": strings.Repeat(" ", 64<<10-40) + key + strings.Repeat(" ", 64<<10),
+		"where a round ends":      strings.Repeat(" ", 60<<10-15) + key + strings.Repeat(" ", 64<<10),
+	} {
+		if got := keysIn(text); !slices.Equal(got, want) {
+			t.Errorf("%s: got the keys %x, want %x", name, got, want)
+		}
+	}
+	for _, text := range []string{armor("PUBLIC KEY", body), armor("PRIVATE KEY", "${body}\n"), armor("PRIVATE KEY", "MIIE...\n")} {
+		if got := keysIn(text); got != nil {
+			t.Errorf("got a key in %q", text)
+		}
 	}
 }
 

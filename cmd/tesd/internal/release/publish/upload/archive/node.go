@@ -38,6 +38,7 @@ func inspectNode(a *Archive, name, want string) (f Findings) {
 		f.refuseIdentity(m.text("name"), m.text("version"), name, want, generatedManifestAdvice)
 	}
 	a.inspectEntryPoints(m, &f)
+	a.inspectTypes(m, &f)
 	a.inspectSources(m, &f)
 	a.inspectRanges(m, &f)
 	inspectOverrides(m, &f)
@@ -46,15 +47,17 @@ func inspectNode(a *Archive, name, want string) (f Findings) {
 	return f
 }
 
+const entryPointAdvice = `Build them with --build SCRIPT or the setting publish.build, add them to "files", or remove their entries`
+
 // inspectEntryPoints checks that the archive has the files through which users load or run the
-// package. It refuses an archive that lacks all of them, unless an install script may create them.
+// package, except for those that its install script may create.
 //
 //	{"main": "lib/ui", "exports": {".": {"import": "./ui.mjs"}}, "bin": {"ui": "cli.js"}}
 func (a *Archive) inspectEntryPoints(m nodeManifest, f *Findings) {
 	var missing []string
 	usable := false
 	note := func(name string, found bool) {
-		if found {
+		if found || a.installs(m, name) {
 			usable = true
 		} else if !slices.Contains(missing, name) {
 			missing = append(missing, name)
@@ -80,19 +83,16 @@ func (a *Archive) inspectEntryPoints(m nodeManifest, f *Findings) {
 		note(path.Clean(program), a.has(path.Join(".", program)))
 	}
 
-	isSpared := func(name string) bool { return !slices.Contains(missing, name) }
-	essential := slices.DeleteFunc(a.essentialFiles(m), isSpared)
+	essential := missing
+	if usable && m["exports"] != nil {
+		isSpared := func(name string) bool { return !slices.Contains(missing, name) }
+		essential = slices.DeleteFunc(a.essentialFiles(m), isSpared)
+	}
 	switch {
-	case missing == nil:
-	case a.hasInstallScript(m):
-		f.warn("the archive lacks these files, which main, exports or bin name: %s", phrase.List(missing))
-	case usable && len(essential) > 0:
+	case len(essential) == 0:
+	case usable, a.hasInstallScript(m):
 		slices.Sort(essential)
-		f.defect("the archive lacks these files, which main, exports or bin name: %s. "+
-			`Build them with --build SCRIPT or the setting publish.build, add them to "files", or remove their entries`, phrase.List(slices.Compact(essential)))
-	case usable && m["exports"] == nil: // a program often has a field "main" that nobody uses
-		f.warn("the archive lacks %s, which main names", phrase.List(missing))
-	case usable:
+		f.defect("the archive lacks these files, which main, exports or bin name: %s. %s", phrase.List(slices.Compact(essential)), entryPointAdvice)
 	default:
 		f.refuse("the archive has no code, because it lacks every file that main, exports or bin name: %s. "+
 			`Build them with --build SCRIPT or the setting publish.build, add them to "files", or correct those fields. `+
@@ -125,17 +125,25 @@ func (a *Archive) essentialFiles(m nodeManifest) []string {
 
 // targetsForNode returns the files that Node.js can load for a value in "exports", without its
 // subpaths.
-func targetsForNode(value any) (files []string) {
+func targetsForNode(value any) []string {
+	return targetsFor(value, "module-sync", "import", "require")
+}
+
+// targetsFor is like [targetsForNode], for some conditions besides those that always apply.
+func targetsFor(value any, conditions ...string) (files []string) {
 	switch value := value.(type) {
 	case string:
 		return []string{value}
 	case []any: // Node.js takes the first item, whether or not its file exists
 		if len(value) > 0 {
-			return targetsForNode(value[0])
+			return targetsFor(value[0], conditions...)
 		}
 	case map[string]any:
-		for _, key := range []string{".", "node", "module-sync", "import", "require", "default"} {
-			files = append(files, targetsForNode(value[key])...)
+		for key, target := range value {
+			condition, _, _ := strings.Cut(key, "@") // as in "types@>=5.2"
+			if slices.Contains(conditions, condition) || key == "." || key == "node" || key == "default" {
+				files = append(files, targetsFor(target, conditions...)...)
+			}
 		}
 	}
 	return files
@@ -196,7 +204,15 @@ func (a *Archive) exports(target string) bool {
 	return a.has(name)
 }
 
-// hasInstallScript reports whether installing the package runs code, which may create the missing files.
+// installs reports whether installing the package may create a file. Install scripts download
+// programs and compile addons, such as build/Release/ui, but hardly the code that loads them.
+func (a *Archive) installs(m nodeManifest, name string) bool {
+	isProgram := slices.ContainsFunc(textsIn(m["bin"]), func(program string) bool { return path.Clean(program) == name })
+	isAddon := regexp.MustCompile(`\.node$|(^|/)(Release|Debug|binding|prebuilds)/[^.]+$`).MatchString(name)
+	return a.hasInstallScript(m) && (isProgram || isAddon)
+}
+
+// hasInstallScript reports whether installing the package runs code.
 func (a *Archive) hasInstallScript(m nodeManifest) bool {
 	isScript := func(name string) bool { return m.object("scripts").text(name) != "" }
 	return slices.ContainsFunc([]string{"preinstall", "install", "postinstall"}, isScript) || a.has("binding.gyp")

@@ -1,11 +1,15 @@
 package archive
 
 import (
+	"io/fs"
+	"path"
 	"regexp"
 	"slices"
 	"strings"
 
 	"deps.dev/util/pypi"
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 func inspectPython(a *Archive, name, version string) (f Findings) {
@@ -24,23 +28,69 @@ func inspectPython(a *Archive, name, version string) (f Findings) {
 			f.URLRequirements = append(f.URLRequirements, match[1])
 		}
 	}
-	if a.declaresPrograms() && !a.hasModules() && fields["requires-dist"] == nil {
-		f.defect("the wheel has no code, because it declares programs but has neither modules nor dependencies. " +
-			"Correct the settings that tell the build backend which files to include")
+	isImportable := func(module string) bool { return !a.lacksModule(module, fields["requires-dist"] != nil) }
+	if missing := slices.DeleteFunc(a.programModules(), isImportable); len(missing) > 0 {
+		f.defect("the wheel lacks these modules, which its programs import: %s. "+
+			"Correct the settings that tell the build backend which files to include, or the entries of those programs", phrase.List(missing))
 	}
 	return f
 }
 
-// declaresPrograms reports whether installing a wheel creates programs that import a module. A
-// finished program in the wheel's data folder needs no module, and does not count. In
-// entry_points.txt, a program looks like "[console_scripts]\nui = ui.cli:main".
-func (a *Archive) declaresPrograms() bool {
-	return regexp.MustCompile(`\[(console|gui)_scripts\]\s+[^\s[]`).Match(a.entryPoints)
+// programModules returns the modules that the programs of a wheel import. In entry_points.txt, a
+// program looks like "[console_scripts]\nui = ui.cli:main [extra]".
+func (a *Archive) programModules() (modules []string) {
+	isProgram := false
+	entry := regexp.MustCompile(`^[^#;=][^=]*=\s*([^\s:[]+)`)
+	for line := range strings.Lines(string(a.entryPoints)) {
+		line = strings.TrimSpace(line)
+		if strings.HasPrefix(line, "[") {
+			isProgram = line == "[console_scripts]" || line == "[gui_scripts]"
+		} else if match := entry.FindStringSubmatch(line); isProgram && match != nil && !slices.Contains(modules, match[1]) {
+			modules = append(modules, match[1])
+		}
+	}
+	return modules
 }
 
-// hasModules reports whether a wheel has a file that Python can import, or a .pth file that leads to one.
-func (a *Archive) hasModules() bool {
-	return slices.ContainsFunc(a.Files, regexp.MustCompile(`\.(py|pyc|pyw|pyd|so|pth)$`).MatchString)
+// standardModule matches the modules of Python's own library that can serve as a program.
+var standardModule = lazyregexp.New(`^(builtins|code|compileall|cProfile|doctest|http|idlelib|json|os|pdb|platform|pydoc|site|sys|` +
+	`tarfile|timeit|unittest|venv|webbrowser|zipapp|zipfile)(\.|$)`)
+
+// lacksModule reports whether the users of a wheel cannot import a module. A dependency may have
+// any module, unless the project has that module itself, or the wheel has the package around it.
+func (a *Archive) lacksModule(module string, hasDependencies bool) bool {
+	name := strings.ReplaceAll(module, ".", "/")
+	// An extension module can define the modules below it, and a .pth file can lead anywhere.
+	for above := name; above != path.Dir(above); above = path.Dir(above) {
+		if a.installsFile(regexp.QuoteMeta(above) + `(/__init__)?(\.[^/]+)?\.(so|pyd)`) {
+			return false
+		}
+	}
+	if a.installsFile(regexp.QuoteMeta(name)+`(/__init__)?\.py[cw]?`) || a.installsFile(`[^/]+\.pth`) {
+		return false
+	}
+	if a.installsFile(regexp.QuoteMeta(path.Dir(name)) + `/__init__\.py`) {
+		return true
+	}
+	for _, dir := range []string{".", "src", "lib", "python"} {
+		if a.projectHas(path.Join(dir, name+".py")) || a.projectHas(path.Join(dir, name, "__init__.py")) {
+			return true
+		}
+	}
+	return !hasDependencies && !standardModule.MatchString(module)
+}
+
+// installsFile reports whether a wheel puts a file that matches a pattern on Python's path.
+func (a *Archive) installsFile(pattern string) bool {
+	return slices.ContainsFunc(a.Files, regexp.MustCompile(`^([^/]+\.data/(pure|plat)lib/)?`+pattern+`$`).MatchString)
+}
+
+func (a *Archive) projectHas(name string) bool {
+	if a.Project == nil {
+		return false
+	}
+	_, err := fs.Stat(a.Project, name)
+	return err == nil
 }
 
 func isLocal(address string) bool {

@@ -3,12 +3,13 @@ package upload_test
 import (
 	"os"
 	"path/filepath"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 )
 
-// The two parts of the refusal of ignored files. Each is followed by its files.
+// The two parts of the refusal of untracked files. Each is followed by its files.
 const (
 	readyLine   = "\n  generated: "
 	mayBeSecret = "move them out of the package: "
@@ -34,7 +35,6 @@ func TestManifestNamesIgnoredFiles(t *testing.T) {
 	cases := map[string]checkoutCase{
 		"nothing names them": {built: dist, wantRefusal: readyLine + `["dist"]`},
 		"a tracked file":     {files: files{"a.js": ""}},
-		"an untracked file":  {built: files{"a.js": ""}},
 		"an unpacked file":   {built: files{"a.log": "1"}, unpacked: []string{"a.log"}},
 
 		"the folder in files":         {files: with(`"files": ["dist"]`), built: dist},
@@ -54,13 +54,90 @@ func TestManifestNamesIgnoredFiles(t *testing.T) {
 			built: files{"a/dist/a.js": "1", "a/a.log": "2"}, wantRefusal: readyLine + `["a/a.log"]`,
 		},
 
-		"a bundled dependency":             {built: files{"node_modules/b/index.js": "1"}},
-		"a file that only the archive has": {inArchive: files{"a.log": "1"}},
+		"a bundled dependency": {built: files{"node_modules/b/index.js": "1"}},
 	}
 	for _, name := range []string{"main", "module", "types", "typings", "browser", "bin", "man", "exports"} {
 		cases["the field "+name] = checkoutCase{files: with(field(name, "./dist/a.js")), built: dist}
 	}
 	runBuilds(t, files{"package.json": packageJSON, ".gitignore": "dist\n*.log\nnode_modules"}, cases)
+}
+
+// TestUntrackedFilesNeedNames checks that a file needs a name even if git does not ignore it, and
+// that a folder without tracked files counts like an ignored one.
+func TestUntrackedFilesNeedNames(t *testing.T) {
+	npm := func(fields string) files { return files{"package.json": packageWith(fields), "lib/a.js": "0"} }
+	crate, python := files{"Cargo.toml": cargoTOML}, files{"pyproject.toml": pyproject}
+	out := files{"out/a.js": "1", "out/deep/b.js": "2"}
+	runBuilds(t, nil, map[string]checkoutCase{
+		"a .env file":          {files: npm(`"main": "lib/a.js"`), built: files{".env": "1"}, wantRefusal: mayBeSecret + ".env\n"},
+		"a named folder":       {files: npm(`"main": "out/a.js"`), built: out},
+		"an unnamed folder":    {files: npm(`"main": "lib/a.js"`), built: out, wantRefusal: readyLine + `["out"]`},
+		"the advice works":     {files: npm(`"main": "lib/a.js"`), built: out, generated: []string{"out"}},
+		"beside tracked files": {files: npm(`"files": ["lib"]`), built: files{"lib/b.js": "1"}, wantRefusal: readyLine + `["lib/b.js"]`},
+		"a changed file":       {files: npm(`"files": ["lib"]`), built: files{"lib/a.js": "1"}},
+		"a new changelog":      {files: npm(`"files": ["lib"]`), built: files{"NEWS.md": "1"}, prepared: []string{"NEWS.md"}},
+		"in a crate":           {files: crate, built: files{"login.toml": "1"}, wantRefusal: readyLine + `["login.toml"]`},
+		"what Cargo writes":    {files: crate, built: files{"Cargo.lock": "1"}, inArchive: files{"Cargo.toml.orig": "2"}},
+		"in a source archive":  {files: python, built: files{"login.toml": "1"}, wantRefusal: readyLine + `["login.toml"]`},
+		"what uv writes":       {files: python, built: files{"uv.lock": "1", "a.egg-info/PKG-INFO": "2"}},
+	})
+}
+
+// TestRemovedFilesNeedNames checks that a file which only the archive has is judged as if a hook
+// had left it in the work tree, unless the package manager may have added it.
+func TestRemovedFilesNeedNames(t *testing.T) {
+	const hook = "[tool.hatch.build.hooks.custom]\n"
+	npm, login := files{"package.json": packageWith(`"files": ["dist"]`), "a.js": "text"}, files{"login.json": "1"}
+	runBuilds(t, files{".gitignore": "dist\n*.log"}, map[string]checkoutCase{
+		"an ignored file":         {files: npm, inArchive: files{"a.log": "1"}, wantRefusal: readyLine + `["a.log"]`},
+		"another file":            {files: npm, inArchive: login, wantRefusal: readyLine + `["login.json"]`},
+		"a named folder":          {files: npm, inArchive: files{"dist/a.js": "1"}},
+		"a copy":                  {files: npm, inArchive: files{"b.js": "text"}},
+		"a README and a license":  {files: npm, inArchive: files{"README.md": "1", "LICENSE.BSD": "2"}},
+		"a hoisted dependency":    {files: npm, inArchive: files{"node_modules/b/index.js": "1"}},
+		"by the packed manifest":  {files: npm, inArchive: files{"package.json": packageWith(`"main": "out/a.js"`), "out/a.js": "1"}},
+		"a hook of Python":        {files: files{"pyproject.toml": pyproject + hook}, inArchive: login, wantRefusal: readyLine + `["login.json"]`},
+		"the files of a backend":  {files: files{"pyproject.toml": pyproject + hook}, inArchive: files{"setup.cfg": "1", ".gitignore": "2"}},
+		"a backend without hooks": {files: files{"pyproject.toml": pyproject}, inArchive: files{"moved/a.py": "1"}},
+	})
+}
+
+// TestLinksAreFollowed checks that a file behind a tracked link is judged by what the link leads to.
+func TestLinksAreFollowed(t *testing.T) {
+	useFakeManagers(t)
+	c := checkoutCase{flags: []string{"public"}, unpacked: []string{"shared"}, inArchive: files{"shared/a.rs": "1"}}
+	b := c.open(t, files{"a/Cargo.toml": cargoTOML, "shared/a.rs": "1", ".gitignore": "*.log", "Cargo.toml": "[workspace]\nmembers = ['a']"})
+	must(t, os.Symlink("../shared", filepath.Join(b.root, "a/shared")))
+	b.commit(".")
+	b.write(files{"shared/old.log": "2"})
+	b.open(b.Packages)
+
+	must(t, b.pack())
+
+	c.inArchive["shared/old.log"] = "2"
+	wantError(t, b.pack(), mayBeSecret+"a/shared/old.log\n")
+}
+
+// TestPrivateKeysNeedTheirPaths checks that only a tracked file with the same key, or an exact path
+// in publish.generated, admits a private key.
+func TestPrivateKeysNeedTheirPaths(t *testing.T) {
+	const refusal = "have a private key that no tracked file has: "
+	key := func(end string) string {
+		return "-----BEGIN PRIVATE KEY-----\n" + strings.Repeat("M", 64) + "\n" + end + "\n-----END PRIVATE KEY-----\n"
+	}
+	inDist := files{"dist/a.pem": key("one")}
+	runBuilds(t, files{"package.json": packageWith(`"files": ["dist", "dist/a.pem"]`), ".gitignore": "dist"}, map[string]checkoutCase{
+		"the manifest names it":   {built: inDist, wantRefusal: refusal + "dist/a.pem. "},
+		"generated has a pattern": {built: inDist, generated: []string{"dist", "*.pem"}, wantRefusal: refusal},
+		"generated has its path":  {built: inDist, generated: []string{"./dist/a.pem"}},
+		"a begun release":         {built: inDist, isSpent: true, isAccepted: true, environ: []string{"STATUS=1"}, wantRefusal: "with --generated"},
+		"a bundle of a tracked key": {
+			files: files{"test/a.pem": key("one")}, unpacked: []string{"test/a.pem"}, built: files{"dist/a.js": strconv.Quote(key("one"))},
+		},
+		"another key that starts alike": {files: files{"a.pem": key("two")}, built: inDist, wantRefusal: refusal + "dist/a.pem. "},
+		"written into a tracked file":   {files: files{"a.js": ""}, built: files{"a.js": key("one")}, wantRefusal: refusal + "a.js. "},
+		"no ready line has its path":    {built: files{"a.pem": key("one"), "b.js": "1"}, wantRefusal: readyLine + `["b.js"]`},
+	})
 }
 
 // TestOtherManifestsNameIgnoredFiles checks the same for Cargo and for Python's build backends.
@@ -76,7 +153,7 @@ func TestOtherManifestsNameIgnoredFiles(t *testing.T) {
 		"a version file":            {files: python(""), built: version, wantRefusal: readyLine + `["a/_version.py"]`},
 		"an ignored import package": {files: python(""), built: files{"gen/__init__.py": "1"}, wantRefusal: readyLine + `["gen"]`},
 		"the files of setuptools":   {files: python(""), built: files{"a.egg-info/SOURCES.txt": "1"}},
-		"MANIFEST.in":               {files: python(""), untracked: files{"MANIFEST.in": "graft gen"}, built: files{"gen/a.c": "1"}},
+		"MANIFEST.in":               {files: files{"pyproject.toml": pyproject, "MANIFEST.in": "graft gen"}, built: files{"gen/a.c": "1"}},
 	}
 	for name, settings := range map[string]string{
 		"hatch-vcs":           hatch + "[tool.hatch.build.hooks.vcs]\nversion-file = 'a/_version.py'",
@@ -135,7 +212,7 @@ func TestHarmlessFilesNeedNoName(t *testing.T) {
 		"declarations of modules":        {files: files{"a.mjs": "", "b.cjs": ""}, built: files{"a.d.mts": "1", "b.d.cts": "2"}},
 		"those of another kind":          {files: files{"a.js": ""}, built: files{"a.d.mts": "1"}, wantRefusal: readyLine},
 		"those in another folder":        {files: files{"a.js": ""}, built: files{"gen/a.d.ts": "1"}, wantRefusal: readyLine},
-		"those of an untracked file":     {built: files{"a.js": "", "a.d.ts": "1"}, wantRefusal: readyLine + `["a.d.ts"]`},
+		"those of an untracked file":     {built: files{"a.js": "", "a.d.ts": "1"}, wantRefusal: readyLine + `["a.d.ts", "a.js"]`},
 		"those of an unpacked file":      {files: files{"a.js": ""}, unpacked: []string{"a.js"}, built: files{"a.d.ts": "1"}, wantRefusal: readyLine},
 		"a map of the JavaScript itself": {files: files{"a.js": ""}, built: files{"a.js.map": "1"}, wantRefusal: readyLine},
 

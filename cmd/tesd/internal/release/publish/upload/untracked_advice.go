@@ -5,10 +5,10 @@ import (
 	"maps"
 	"os"
 	"path"
+	"path/filepath"
 	"regexp"
 	"slices"
 	"strings"
-	"time"
 
 	"github.com/bmatcuk/doublestar/v4"
 	"github.com/tesd/tesd/internal/text/phrase"
@@ -20,9 +20,9 @@ func (b *Batch) unnamedError(t *workTree, artifacts []*artifact, files []string)
 	var changelogs, built, others, lines []string
 	for _, file := range files {
 		switch {
-		case slices.ContainsFunc(b.Packages, func(p *Package) bool { return p.Changelog == file }):
+		case b.isChangelog(file):
 			changelogs = append(changelogs, file)
-		case b.isBuilt(file):
+		case b.isBuilt(t, file):
 			built = append(built, file)
 		default:
 			others = append(others, file)
@@ -40,7 +40,7 @@ func (b *Batch) unnamedError(t *workTree, artifacts []*artifact, files []string)
 				"add its path to publish.generated in tesd.yaml, or pass it with --generated or in TESD_GENERATED.")
 	}
 	entries := b.entriesFor(t, artifacts, built)
-	condition := "The build has written " + listByKind(built) + ".\nIf all users of the package may see such files, "
+	condition := "The build has written " + listByKind(built) + ". Keep them out of the package if its users don't need them.\nIf all users of the package may see such files, "
 	switch {
 	case built == nil:
 	case b.isFixed():
@@ -52,7 +52,7 @@ func (b *Batch) unnamedError(t *workTree, artifacts []*artifact, files []string)
 	default:
 		lines = append(lines, condition+commitSetting, "  generated: "+inYAML(slices.Concat(b.checkout.Generated, entries)))
 	}
-	cause := fmt.Errorf("cannot upload %s with files that git ignores, and that nothing names", phrase.AllOf(namesOf(artifacts)))
+	cause := fmt.Errorf("cannot upload %s with files that git does not track, and that nothing names", phrase.AllOf(namesOf(artifacts)))
 	return &PackError{artifacts[0].pkg, &RefusalError{cause, strings.Join(lines, "\n")}}
 }
 
@@ -69,23 +69,25 @@ func listByKind(files []string) string {
 	return strings.Join(lists, "; ")
 }
 
-// isBuilt reports whether this run has created or rewritten an ignored file that is no .env file.
-// A time in the future proves nothing.
-func (b *Batch) isBuilt(file string) bool {
-	info, err := os.Stat(b.checkout.path(file))
-	isRewritten := err == nil && info.ModTime().After(b.opened) && !info.ModTime().After(time.Now())
-	return !isEnvFile(file) && (isRewritten || topmostIn(b.ignoredBefore, file) == "")
+// isBuilt reports whether this run has created or rewritten an untracked file that is no .env file.
+// One that git does not ignore is new, because a run starts with a clean work tree. A time in the
+// future proves nothing.
+func (b *Batch) isBuilt(t *workTree, file string) bool {
+	_, written, err := timesOf(t.path(file))
+	source := t.resolve(file)
+	isNew := filepath.IsLocal(source) && topmostIn(b.ignoredBefore, source) == ""
+	return !isEnvFile(file) && (isNew || err == nil && b.isDuringRun(written))
 }
 
 // entriesFor returns the entries of publish.generated that admit some built files. The next build
-// may write other names, so it prefers a pattern or an ignored folder to a file. But those must not
-// cover any ignored file that is not built, even one that no archive has today.
+// may write other names, so it prefers a pattern or a folder to a file. But those must not
+// cover any untracked file that is not built, even one that no archive has today.
 func (b *Batch) entriesFor(t *workTree, artifacts []*artifact, built []string) (entries []string) {
 	var selections []selection
 	for _, a := range artifacts {
 		selections = append(selections, a.selection(nil))
 	}
-	isForeign := func(file string) bool { return topmostIn(t.ignored, file) != "" && !b.isBuilt(file) }
+	isForeign := func(file string) bool { return !t.isTracked(file) && !b.isBuilt(t, file) }
 	tried := make(map[string]bool)
 	for _, file := range built {
 		rules := t.rulesAbove(file)
@@ -154,9 +156,13 @@ func patternsFor(file string, selections []selection, rules []string) (patterns 
 }
 
 // folderFor returns the folder of a file that git ignores as a whole, or else the file. Git also
-// lists a folder that merely has no other files today, but then it lists those too.
+// lists a folder that merely has no other files today, but then it lists those too. For a file that
+// git does not list, it returns the folder without tracked files.
 func (t *workTree) folderFor(file string, rules []string) string {
 	top := topmostIn(t.ignored, file)
+	if top == "" {
+		return t.topUntracked(file)
+	}
 	for _, all := range []string{"/*", "/**", "/**/*"} {
 		if slices.Contains(rules, top+all) {
 			return top

@@ -1,0 +1,110 @@
+package upload
+
+import (
+	"path"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/bmatcuk/doublestar/v4"
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload/archive"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+)
+
+// Git tracks neither the output of a build nor a developer's secrets, and nothing in a file shows
+// which it is. So an archive may have an untracked file only if somebody has named it, or if it can
+// hold no secret of its own. It does not matter whether git ignores the file.
+
+// unnamedFiles returns the untracked files that the archives must not have, from the root of the
+// checkout.
+func (i *inspection) unnamedFiles(s selection) (unnamed []string) {
+	t := i.tree
+	var named, tracked, untracked []string
+	for _, entry := range s.named {
+		named = append(named, path.Join(s.dir, entry))
+	}
+	originals := make(map[archive.Digest]bool)
+	for _, name := range distinct(i.packed) {
+		if file := path.Join(s.dir, name); t.isTracked(file) {
+			tracked = append(tracked, file)
+			originals[i.digests[name]] = true
+		} else if !isAbsent(t.path(file)) || i.keepsPath[name] && s.mayBeRemoved != nil && s.mayBeRemoved(name) {
+			untracked = append(untracked, name)
+		}
+	}
+	for _, name := range untracked {
+		file := path.Join(s.dir, name)
+		// A bundled dependency can be a link to another folder of the checkout.
+		if source := t.resolve(file); strings.HasPrefix(name, "node_modules/") && !strings.Contains(source, "node_modules") && filepath.IsLocal(source) {
+			file = source
+		}
+		top := t.topUntracked(file)
+		switch {
+		case hasPath(named, file), hasPath(t.Generated, file):
+		case isEnvFile(file):
+			unnamed = append(unnamed, file)
+		case workspace.IsFromPackageManager(name) && file == path.Join(s.dir, name):
+		case document.MatchString(name) && isAbsent(t.path(file)): // hooks often lend the package a README
+		case slices.ContainsFunc(named, func(entry string) bool { return strings.HasPrefix(entry+"/", top+"/") }):
+		case isGenerated(file, t.Generated...):
+		case !declaresOneOf(file, tracked) && !originals[i.digests[name]] && !t.documentDigests()[i.digests[name]]:
+			unnamed = append(unnamed, file)
+		}
+	}
+	return unnamed
+}
+
+// hasPath reports whether one of some entries is the exact path of a file.
+func hasPath(entries []string, file string) bool {
+	return slices.ContainsFunc(entries, func(entry string) bool { return path.Join(".", entry) == file })
+}
+
+// topmostIn returns the highest of a file and its folders that a set has, or "".
+func topmostIn(set map[string]bool, file string) string {
+	for _, name := range slices.Backward(foldersUp(file)) {
+		if set[name] {
+			return name
+		}
+	}
+	return ""
+}
+
+func isEnvFile(file string) bool {
+	base := path.Base(file)
+	return base == ".env" || strings.HasPrefix(base, ".env.")
+}
+
+// isGenerated reports whether one of some entries of publish.generated matches a file or one of its
+// folders.
+func isGenerated(file string, entries ...string) bool {
+	return slices.ContainsFunc(entries, func(entry string) bool {
+		return doublestar.MatchUnvalidated(path.Join(globOf(entry), "**"), file)
+	})
+}
+
+// globOf returns an entry of publish.generated as a pattern from the root of the checkout. One such
+// as "*.map", with a wildcard and no slash, matches at any depth.
+func globOf(entry string) string {
+	if strings.ContainsAny(entry, "*?[{") && !strings.Contains(entry, "/") {
+		return "**/" + entry
+	}
+	return path.Join(".", entry)
+}
+
+// declarations matches NAME.d.ts and NAME.d.ts.map, also with .mts and .cts.
+var declarations = lazyregexp.New(`^(.+)\.d\.([cm]?)ts(\.map)?$`)
+
+// declaresOneOf reports whether a file has the types of one of some sorted JavaScript files.
+func declaresOneOf(file string, sorted []string) bool {
+	match := declarations.FindStringSubmatch(file)
+	if match == nil {
+		return false
+	}
+	_, found := slices.BinarySearch(sorted, match[1]+"."+match[2]+"js")
+	return found
+}
+
+// document matches the name of a README, a license, a notice or a changelog, which are meant for
+// the users of a package. Any other tracked file may be private.
+var document = lazyregexp.New(`(?i)^(readme|licen[cs]e(-mit|-apache)?|copying|notice|changelog|changes|history)(\.(md|markdown|rst|txt))?$`)
