@@ -42,6 +42,10 @@ func TestFolders(t *testing.T) {
 		{name: "directory with npm", files: files{"package.json": fromDist}, want: "dist by publishConfig.directory in package.json"},
 		{name: "directory with pnpm", files: files{"package.json": fromDist, "pnpm-lock.yaml": "", ".releaserc": "pkgRoot: dist"}},
 		{
+			name: "member of a workspace", files: files{"package.json": `{"private": true, "workspaces": ["p/*"]}`, "p/oak/package.json": fromDist},
+			want: "cd ../.. && npm publish ./p/oak/dist by publishConfig.directory in p/oak/package.json",
+		},
+		{
 			name: "folder of a package", files: files{
 				"package.json": `{"private": true, "workspaces": ["lib"]}`, ".releaserc": "pkgRoot: lib",
 				"lib/package.json": `{"name": "oak", "version": "1.0.0"}`,
@@ -56,7 +60,8 @@ func TestFolders(t *testing.T) {
 
 			var got []string
 			for _, f := range convert.Folders(projectToConvert(t, checkout, nil)) {
-				got = append(got, fmt.Sprintf("%s by %s", f.Dir, f.Source))
+				command, _, _ := strings.Cut(strings.TrimPrefix(f.Command, "npm publish ./"), " $")
+				got = append(got, fmt.Sprintf("%s by %s", command, f.Source))
 			}
 
 			if got := strings.Join(got, "; "); got != c.want {
