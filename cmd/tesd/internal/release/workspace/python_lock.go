@@ -18,8 +18,8 @@ import (
 //	version = "1.2.0"
 //	source = { editable = "libs/core" }
 func (p python) updateLock(e *editor, root string, members []*member) {
-	uv := e.lockFile(root, "uv.lock")
-	for _, entry := range slices.Concat(uv.All("package"), e.lockFile(root, "poetry.lock").All("package")) {
+	uv, poetry := e.lockFile(root, "uv.lock"), e.lockFile(root, "poetry.lock")
+	for _, entry := range slices.Concat(uv.All("package"), poetry.All("package")) {
 		source := entry.Get("source")
 		dir := cmp.Or(source.Str("editable"), source.Str("virtual"), source.Str("directory"), source.Str("url"))
 		m := e.index[memberKey{ecosystem: p, dir: path.Join(root, dir)}]
@@ -34,7 +34,9 @@ func (p python) updateLock(e *editor, root string, members []*member) {
 		e.copySpecifiers(append([]*manifest.Value{settings.Get("constraints"), settings.Get("overrides")}, settings.All("dependency-groups")...), m)
 	}
 	// These have a hash of the ranges.
-	e.staleLock(root, "poetry.lock", members)
+	if !e.updatePoetryHash(poetry, e.index[memberKey{ecosystem: p, dir: root}]) {
+		e.staleLock(root, "poetry.lock", members)
+	}
 	e.staleLock(root, "pdm.lock", members)
 }
 
