@@ -67,7 +67,7 @@ func parseTowncrier(f *manifest.File) (*Towncrier, error) {
 func newTowncrier(dir string, settings *manifest.Value) *Towncrier {
 	t := &Towncrier{
 		Changelog: path.Join(dir, cmp.Or(settings.Str("filename"), "NEWS.rst")), template: path.Join(dir, settings.Str("template")),
-		issueFormat: settings.Str("issue_format"), orphanPrefix: cmp.Or(settings.Str("orphan_prefix"), "+"),
+		issueFormat: withoutParentheses(settings.Str("issue_format")), orphanPrefix: cmp.Or(settings.Str("orphan_prefix"), "+"),
 	}
 	for _, pattern := range settings.All("ignore") {
 		t.ignore = append(t.ignore, strings.ToLower(pattern.Text))
@@ -98,6 +98,16 @@ func newTowncrier(dir string, settings *manifest.Value) *Towncrier {
 		}
 	}
 	return t
+}
+
+// withoutParentheses turns a format such as "(#{issue})" into "#{issue}", because a note puts its
+// reference in parentheses itself.
+func withoutParentheses(format string) string {
+	format = strings.TrimSpace(format)
+	if strings.HasPrefix(format, "(") && strings.HasSuffix(format, ")") {
+		return format[1 : len(format)-1]
+	}
+	return format
 }
 
 // A Fragment is a file in one of [Towncrier.Dirs].
