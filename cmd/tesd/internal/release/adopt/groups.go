@@ -60,8 +60,9 @@ const (
 
 // inferTwins groups the packages that have tags of their own, but have long been released together with equal versions.
 // They must pin each other or be most of the active packages, because a few independent ones can move in step by chance.
+// Once the file is complete, releases follow it, so equal versions are only chance.
 func (in *inference) inferTwins(context.Context) error {
-	if in.Changesets != nil {
+	if in.Changesets != nil || !in.given.Infers() {
 		return nil
 	}
 	var settings []config.Setting
@@ -78,7 +79,7 @@ func (in *inference) inferTwins(context.Context) error {
 			settings = append(settings, groupSetting(in.Project, twins, "The latest releases of these packages had the same versions."))
 		}
 	}
-	return in.presume(settings...)
+	return in.propose(settings...)
 }
 
 // twinsAmong returns the members of the group that some packages with the same version should form, or nil.
