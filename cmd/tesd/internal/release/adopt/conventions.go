@@ -41,6 +41,7 @@ func Conventions(ctx context.Context, repo *git.Repo, given *config.Config, s *p
 	}
 	in := &inference{Project: pr, repo: repo, given: given}
 	for _, stage := range []func(context.Context) error{
+		in.inferChangesets3,
 		in.inferTags,
 		in.inferTwins,
 		in.inferChangelogs,

@@ -54,6 +54,25 @@ func (in *inference) inferInternal(ctx context.Context, args []string) error {
 	return in.presume(settings...)
 }
 
+// inferChangesets3 keeps the default of Changesets 3, which leaves private packages alone. A
+// repository in which tesd has already released a private package keeps the default of tesd.
+func (in *inference) inferChangesets3(context.Context) error {
+	if !in.given.Infers() || !in.Workspace.UsesChangesets3(in.ChangesetFolder) {
+		return nil
+	}
+	for _, p := range in.Packages {
+		isProposed := in.Proposal[p.ID].To != ""
+		if p.Private && (isProposed || !in.ReleasedOutsideTesd(p, declared(p))) {
+			return nil
+		}
+	}
+	return in.propose(config.Setting{
+		Key:      []string{"intents"},
+		Value:    config.FromChangesets3,
+		Evidence: "As in Changesets 3, private packages get versions only if privatePackages asks for them.",
+	})
+}
+
 // regularReleases returns the releases without tesd, newest first. If the project tags them on other branches, they are
 // the releases of the package in the root.
 func (in *inference) regularReleases() []plan.ReleaseTag {

@@ -28,13 +28,14 @@ const Off = "false"
 
 // The values of the settings that are a choice.
 const (
-	FromChangesets = "changesets" // intents
-	Never          = "never"      // dependents
-	Always         = "always"     // dependents
-	Keep           = "keep"       // ranges
-	Move           = "move"       // go-requirements
-	AllTags        = "all"        // count-tags
-	Draft          = "draft"      // forge-releases
+	FromChangesets  = "changesets"   // intents
+	FromChangesets3 = "changesets-3" // intents
+	Never           = "never"        // dependents
+	Always          = "always"       // dependents
+	Keep            = "keep"         // ranges
+	Move            = "move"         // go-requirements
+	AllTags         = "all"          // count-tags
+	Draft           = "draft"        // forge-releases
 )
 
 // Config is the content of tesd.yaml. The zero value stands for a checkout without that file.
@@ -53,7 +54,7 @@ type Config struct {
 	Exclude []string   `key:"exclude" check:"glob" doc:"Patterns of folders and files that tesd neither reads nor edits."`
 	Groups  [][]string `key:"groups" doc:"Lists of packages that share one version. A name can be a pattern, and a leading ! removes packages from the list."`
 
-	Intents    string   `key:"intents" enum:"commits changesets" doc:"What decides the versions if no argument does. The default is changesets if there is a .changeset folder."`
+	Intents    string   `key:"intents" enum:"commits changesets changesets-3" doc:"What decides the versions if no argument does. The default is changesets if there is a .changeset folder. With changesets-3, private packages get versions only if privatePackages asks for them, as in Changesets 3."`
 	Commits    Commits  `key:"commits" doc:"What conventional commits mean."`
 	PatchTypes []string `key:"patch-types" doc:"More commit types that give a patch."`
 	Paths      []string `key:"paths" check:"files" doc:"Patterns of files that count as a change of every package or, with a leading !, of none. The last pattern that matches decides."`

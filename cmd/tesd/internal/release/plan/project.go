@@ -68,8 +68,11 @@ func (p *Package) String() string { return p.ID }
 func Configure(c *config.Config, facts *Facts) (_ *Project, err error) {
 	pr := &Project{Facts: facts, Config: c, byID: make(map[string]*Package), imported: make(map[*Import]map[*Package]string)}
 	folder := facts.ChangesetFolder
-	if byDefault := c.Intents == "" && folder.Dir != ""; byDefault || c.Intents == config.FromChangesets {
-		if pr.Changesets, err = intent.ParseChangesetSettings(cmp.Or(folder.Dir, ".changeset"), folder.Config); err != nil {
+	byDefault := c.Intents == "" && folder.Dir != ""
+	isVersion3 := c.Intents == config.FromChangesets3
+	if byDefault || isVersion3 || c.Intents == config.FromChangesets {
+		pr.Changesets, err = intent.ParseChangesetSettings(cmp.Or(folder.Dir, ".changeset"), folder.Config, isVersion3)
+		if err != nil {
 			return nil, err
 		}
 	}

@@ -6,7 +6,10 @@ import (
 	"io/fs"
 	"path"
 	"slices"
+	"strconv"
 	"strings"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
 )
 
 // A ChangesetFolder is the .changeset folder of a checkout.
@@ -55,6 +58,41 @@ func (w *Workspace) ChangesetFolder() (ChangesetFolder, error) {
 	}
 	folder.Config = f.Raw
 	return folder, nil
+}
+
+// These find the major version of Changesets and that of its settings, which is one higher:
+//
+//	"@changesets/cli": "^3.0.0"
+//	"$schema": "https://cdn.example/@changesets/config@4.1.0/schema.json"
+var (
+	changesetsRange  = lazyregexp.New(`@changesets/cli["']?\s*:\s*["']?[\^~>= ]*(\d+)`)
+	changesetsSchema = lazyregexp.New(`@changesets/config@(\d+)`)
+)
+
+// UsesChangesets3 reports whether a folder belongs to Changesets 3 or later. The range in the
+// manifest or in a catalog decides. Without one, the schema does, which an upgrade leaves as it was.
+func (w *Workspace) UsesChangesets3(folder ChangesetFolder) bool {
+	if folder.Dir == "" {
+		return false
+	}
+	for _, name := range []string{"package.json", "pnpm-workspace.yaml", ".yarnrc.yml"} {
+		if f := w.Read(path.Join(path.Dir(folder.Dir), name)); f != nil {
+			if major := firstNumber(changesetsRange, f.Text); major > 0 {
+				return major >= 3
+			}
+		}
+	}
+	return firstNumber(changesetsSchema, string(folder.Config)) >= 4
+}
+
+// firstNumber returns the number in the first group of a match, or 0.
+func firstNumber(pattern lazyregexp.Regexp, text string) int {
+	match := pattern.FindStringSubmatch(text)
+	if match == nil {
+		return 0
+	}
+	n, _ := strconv.Atoi(match[1]) // the highest int if it is out of range
+	return n
 }
 
 // WouldIgnore reports whether git would ignore a new file with this name. It runs git to find out.

@@ -29,12 +29,13 @@ type ChangesetSettings struct {
 }
 
 // ParseChangesetSettings parses the config.json in dir. content is nil if there is no such file.
-// The setting privatePackages is either a boolean or an object:
+// Private packages get versions by default, except with Changesets 3. The setting privatePackages
+// is either a boolean or an object:
 //
 //	{"fixed": [["ui", "core"]], "privatePackages": {"version": true, "tag": false}}
-func ParseChangesetSettings(dir string, content []byte) (*ChangesetSettings, error) {
+func ParseChangesetSettings(dir string, content []byte, isVersion3 bool) (*ChangesetSettings, error) {
 	s := &ChangesetSettings{Dir: dir}
-	s.Private.Version = true
+	s.Private.Version = !isVersion3
 	if content == nil {
 		return s, nil
 	}
