@@ -17,7 +17,6 @@ type RangeOptions struct {
 // RangeAfter returns the range that users get if a release takes the package from s to the version
 // next. That is empty if the package is not released.
 func (d *Dependency) RangeAfter(s Standing, next string, o RangeOptions) string {
-	raise := o.Raise && d.catalog == nil
 	d = cmp.Or(d.catalog, d)
 	if d.to.placeholder { // the upload replaces it
 		s.Version = d.to.written
@@ -36,9 +35,9 @@ func (d *Dependency) RangeAfter(s Standing, next string, o RangeOptions) string 
 	case d.IsGoPlaceholder():
 		text = "v" + v
 	case d.movableAt(s) && (next != "" || v != s.Version): // the files may lag behind a release
-		text, _ = d.moved(s, v, raise && next != "")
+		text, _ = d.moved(s, v, o.Raise && next != "")
 	}
-	if raise && !o.KeepFiles && text == d.Range {
+	if o.Raise && !o.KeepFiles && text == d.Range {
 		text = d.raisedBound(s, cmp.Or(next, s.Released))
 	}
 	return text

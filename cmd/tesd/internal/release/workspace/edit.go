@@ -118,7 +118,8 @@ func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, 
 			case opts.Raise && m.isIdlePlaceholder(d):
 			case opts.KeepBounds && e.canKeepGoRequirement(m, d):
 			default:
-				mayRelyOnNew := e.moved[m] != "" && !opts.KeepBounds && cyclic[d.at] == nil
+				isReleased := e.moved[m] != "" || slices.ContainsFunc(d.users, e.ships)
+				mayRelyOnNew := isReleased && !opts.KeepBounds && cyclic[d.at] == nil
 				e.moveRange(d, opts.Raise && (mayRelyOnNew || copied.Overlaps(d.at)))
 			}
 		}

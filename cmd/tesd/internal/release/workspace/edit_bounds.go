@@ -3,6 +3,7 @@ package workspace
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/internal/version/ranges"
@@ -24,10 +25,17 @@ func (e *editor) raiseLowBounds() {
 	}
 }
 
+// ships reports whether users get a new version of m.
+func (e *editor) ships(m *member) bool { return e.moved[m] != "" && m.pkg.IsDistributed() }
+
 // raisedBound is like [Dependency.raisedBound], if the edit raises the bounds of m.
 func (e *editor) raisedBound(m *member, d *Dependency) string {
-	if !e.opts.Raise || e.opts.KeepBounds || e.moved[m] == "" || !m.pkg.IsDistributed() || d.On == m.pkg {
+	isShipped := e.ships(m) && d.On != m.pkg || slices.ContainsFunc(d.users, e.ships)
+	if !e.opts.Raise || e.opts.KeepBounds || !isShipped {
 		return d.Range
+	}
+	if next := e.versions[d.On.ID]; d.IsBare && next != "" && m.pkg.Parse(e.versions[m.pkg.ID]).IsPrerelease() {
+		return d.firstBound(next) // only a pre-release may require one
 	}
 	return d.raisedBound(d.On.standing(), cmp.Or(e.versions[d.On.ID], d.On.Released))
 }
@@ -36,12 +44,18 @@ func (e *editor) raisedBound(m *member, d *Dependency) string {
 // the checkout has. The range stays if users do not install the dependency, if built is a
 // pre-release, or if only patches separate it from the bound.
 func (d *Dependency) raisedBound(s Standing, built string) string {
-	isForUsers := (d.Kind == Runtime || d.Kind == Optional) && !d.build && !d.On.Private
-	if !isForUsers || built == "" || d.catalog != nil || !d.movableAt(s) || !d.raisable() {
+	v := d.On.Parse(built)
+	if built == "" || v.IsPrerelease() || d.On.Retracts(built) {
 		return d.Range
 	}
-	v := d.On.Parse(built)
-	if v.IsPrerelease() || d.On.Retracts(built) || !d.startsBelow(fmt.Sprintf("%d.%d.0", v.Part(0), v.Part(1))) {
+	if d.IsBare {
+		lagsBehind := built == s.Released && v.Compare(d.On.Parse(s.Version)) > 0
+		if lagsBehind { // the member would not meet the bound
+			return ""
+		}
+		return d.firstBound(built)
+	}
+	if !d.isForUsers() || !d.movableAt(s) || !d.raisable() || !d.startsBelow(fmt.Sprintf("%d.%d.0", v.Part(0), v.Part(1))) {
 		return d.Range
 	}
 	spelled := d.to.spellIfValid(built)
@@ -52,6 +66,20 @@ func (d *Dependency) raisedBound(s Standing, built string) string {
 		return d.Range
 	}
 	return text
+}
+
+// isForUsers reports whether the users of the dependent get a release of the dependency with it.
+func (d *Dependency) isForUsers() bool {
+	return (d.Kind == Runtime || d.Kind == Optional || d.users != nil) && !d.build && !d.On.Private
+}
+
+// firstBound returns the range for a bare requirement, such as ">=1.2.0", or "" if it gets none.
+func (d *Dependency) firstBound(built string) string {
+	if !d.isForUsers() || d.remote || d.to.placeholder {
+		return ""
+	}
+	public, _, _ := strings.Cut(d.to.spellIfValid(built), "+") // a bound cannot have a local part
+	return ">=" + public
 }
 
 // startsBelow reports whether the range has a lower bound below v that it can spell more precisely.

@@ -306,7 +306,13 @@ func (l *loader) resolveNPM() {
 	}
 	for _, m := range l.members {
 		for _, d := range m.requires {
-			d.catalog = catalogs.entryFor(m, d)
+			switch d.catalog = catalogs.entryFor(m, d); {
+			case d.catalog == nil, d.Kind == Dev:
+			case d.Kind == Peer:
+				d.catalog.servesPeer = true
+			default:
+				d.catalog.users = append(d.catalog.users, m)
+			}
 		}
 	}
 }

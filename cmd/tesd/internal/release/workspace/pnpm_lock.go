@@ -57,7 +57,7 @@ func (e *editor) updatePNPMLocks(root string, members []*member) {
 //	catalogs: {default: {core: {specifier: ^1.2.0, version: 1.2.0}}}
 func (e *editor) updatePNPMSetting(lock *manifest.Value, d *Dependency) {
 	if d.override != nil {
-		e.copyRange(lock.Get("overrides", d.key), d)
+		e.copyRange(lock.Get("overrides", d.key), cmp.Or(d.catalog, d))
 		return
 	}
 	entry := lock.Get("catalogs", strings.TrimPrefix(d.field, catalogField), d.key)
@@ -86,7 +86,7 @@ func (e *editor) updateImporter(importer *manifest.Value, m *member, settings []
 				source = s
 			}
 		}
-		e.copyRange(cmp.Or(importerEntry(importer, d).Get("specifier"), importer.Get("specifiers", d.key)), source)
+		e.copyRange(cmp.Or(importerEntry(importer, d).Get("specifier"), importer.Get("specifiers", d.key)), cmp.Or(source.catalog, source))
 	}
 }
 

@@ -111,8 +111,13 @@ func (p *pythonProject) require(at manifest.Span, kind Kind) {
 	if err != nil || start < 0 || strings.Contains(parsed.Constraint, "@") { // an included group, or a URL
 		return
 	}
+	isBare := parsed.Constraint == ""
+	if isBare { // a range belongs between the extras and the marker
+		head, _, _ := strings.Cut(at.Text, ";")
+		start = len(strings.TrimRight(head, " \t)"))
+	}
 	at = at.Slice(start, start+len(parsed.Constraint)).TrimSpace()
-	p.member.requires = append(p.member.requires, &Dependency{Kind: kind, syntax: ranges.Python, name: parsed.Name, Range: at.Text, at: at})
+	p.member.requires = append(p.member.requires, &Dependency{Kind: kind, syntax: ranges.Python, name: parsed.Name, Range: at.Text, IsBare: isBare, at: at})
 }
 
 // requirePoetry adds the entries of a table such as [tool.poetry.dependencies]:

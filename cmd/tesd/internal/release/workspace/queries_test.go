@@ -74,7 +74,7 @@ func TestRangeAfter(t *testing.T) {
 		{name: "merged as it is", text: "^1.0.0", next: "2.0.0", options: keep, want: "^1.0.0"},
 		{name: "written by the upload", text: "workspace:^", next: "2.0.0", options: keep, want: "^2.0.0"},
 		{name: "written by the upload, not released", text: "workspace:*", want: "1.1.0"},
-		{name: "catalog", text: "catalog:", next: "1.2.0", options: raise, want: "^1.1.0"},
+		{name: "catalog", text: "catalog:", next: "1.2.0", options: raise, want: "^1.2.0"},
 		{name: "older pin", text: "0.5.0", next: "2.0.0", want: "0.5.0"},
 		{name: "candidate of a peer", field: "peerDependencies", text: "^1.0.0", next: "1.2.0-rc.0", want: "^1.0.0 || ^1.2.0-rc.0"},
 		{name: "next candidate of a peer", field: "peerDependencies", text: "^1.0.0 || ^1.2.0-rc.0", next: "1.2.0-rc.1", want: "^1.0.0 || ^1.2.0-rc.1"},
