@@ -179,7 +179,7 @@ func TestFollowingAdviceOnTags(t *testing.T) {
 	library := scenario{
 		name: "tag of a higher major version", files: map[string]string{"x/go.mod": "module example.com/m/x"},
 		history: sinceTags("a@1.0.0 x/v1.6.0", "x/x|chore: x", "tag x/v2.4.0", "x/x|fix: y"),
-		want:    "x/v1.6.1", warning: "Correct go.mod, or add the tag to ignore-tags",
+		want:    "x/v1.6.1", refusal: `ignore-tags: ["x/v2.4.0"]`,
 	}
 	followAdvice(t, library, writeFile("x/go.mod", "module example.com/m/x/v2"), "x/v2.4.1")
 	followAdvice(t, library, configure("ignore-tags: [x/v2.4.0]"), "x/v1.6.1")

@@ -37,18 +37,19 @@ func (ch *checker) check() error {
 		}
 	}
 	ch.checkNeeds()
+	ch.checkStranded()
 	ch.checkPeers()
 	ch.checkBreaks()
 	ch.checkCompanions()
 	ch.checkFirstVersions()
 	ch.checkOldTags()
+	ch.checkHigherMajors()
 	ch.checkDates()
 	ch.checkLeavingRange()
 
 	ch.warnOfCommits()
 	ch.warnOfPins()
 	for _, r := range ch.Releases {
-		ch.warnOfHigherMajor(r)
 		ch.warnOfUnreadRetractions(r)
 		ch.warnOfSelfRetraction(r)
 		ch.warnOfOldDate(r)

@@ -12,15 +12,39 @@ import (
 	"github.com/tesd/tesd/internal/version"
 )
 
+// checkStranded makes a merge [Plan.Outdated] if it releases a package whose range it leaves behind.
+// That happens to ^1.0.0 if a person has raised the proposed 1.1.0 of the dependency to 2.0.0. The
+// next pull request moves the range.
+func (ch *checker) checkStranded() {
+	if !ch.IsMerge || ch.Pinned != nil {
+		return
+	}
+	run := ch.run.byBase()
+	for _, dependent := range ch.run.Releases {
+		for _, d := range dependent.Base.Dependencies {
+			if r := run[ch.target(d)]; r != nil && ch.Outdated == nil && !ch.reported[d.Source()] && strands(r, dependent.Base, d) {
+				ch.Outdated = fmt.Errorf("%s is not released, because its range at %s does not accept %s", dependent, d.Source().Position(), r)
+			}
+		}
+	}
+}
+
+// strands reports whether the users of b get a range d that excludes the release r, and that a
+// release commit would have moved.
+func strands(r *Release, b *Base, d *workspace.Dependency) bool {
+	reachesUsers := d.Kind != workspace.Dev && b.IsDistributed() && !r.Base.Private
+	isExcluded := d.Excludes(r.NewVersion) && d.Excludes(r.New.Final().String()) // skipping a pre-release does no harm
+	return reachesUsers && isExcluded && d.MovesAt(r.Base.Standing) && !d.On.Retracts(r.NewVersion)
+}
+
 // warnOfPins reports the ranges that a release leaves behind. pnpm can take a sibling from the index unless its range
 // starts with "workspace:". A plain ^1.0.0 then stays when the sibling gets 2.0.0, which its author may not expect.
 //
-// A merge leaves ^1.0.0 behind too, if a person has raised the proposed 1.1.0 to 2.0.0. In Go, that
-// matters only to a module that is released, because a requirement is just a lower bound.
+// A merge can also strand the range of a package that it does not release. In Go, that does not
+// matter, because a requirement is just a lower bound.
 func (ch *checker) warnOfPins() {
 	run := ch.run.byBase()
 	for _, b := range ch.List {
-		mayStay := b.Ecosystem == workspace.Go && run[b] == nil
 		for _, d := range b.Dependencies {
 			on := ch.target(d)
 			switch r := run[on]; {
@@ -28,9 +52,8 @@ func (ch *checker) warnOfPins() {
 			case d.StaysBehind(r.NewVersion):
 				ch.Warnings.add(`%s: %s stays at %s %s, because the lock file takes that from the package index. `+
 					`To move it with each release, write "workspace:%[4]s"`, d.Position(), b, d.On.ID, d.Range)
-			case !ch.IsMerge, ch.Outdated != nil, on.Private, !b.IsDistributed(), mayStay:
-			case run[b] == nil && !d.Excludes(r.New.Final().String()): // it only skips a pre-release
-			case d.MovesAt(on.Standing) && d.Excludes(r.NewVersion):
+			case !ch.IsMerge, ch.Outdated != nil, b.Ecosystem == workspace.Go:
+			case strands(r, b, d):
 				ch.Warnings.add("%s: %s stays at %s %s, because a merge is released as it is. "+
 					"Make the range accept %s", d.Source().Position(), b, on, d.Source().Text, r.New)
 				ch.reported[d.Source()] = true

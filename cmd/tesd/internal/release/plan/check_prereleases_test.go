@@ -89,7 +89,6 @@ func TestFinalThatRequiresPrerelease(t *testing.T) {
 		},
 		{
 			name: "merge that leaves the range behind", core: "1.5.0-rc.0", ui: "2.0.1 needs:core:^1.4.0", with: scenario{isMerge: true},
-			want: warning, text: "ui stays at core ^1.4.0",
 		},
 
 		{

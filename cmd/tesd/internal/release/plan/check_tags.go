@@ -123,11 +123,12 @@ func (p *Plan) CheckDoubtfulTags(offers map[string]workspace.Offer) error {
 	return Conflictf("%s", strings.Join(problems, "\n"))
 }
 
-// higherMajorTag returns a tag that has come after the last release of a Go module, but has a higher major version than
-// the module's path allows. An example is v2.4.0 for a path without /v2, as is common for programs.
-func (bs *Bases) higherMajorTag(b *Base) (ReleaseTag, bool) {
+// higherMajorTags returns the tags that have come after the last release of a Go module, but have a
+// higher major version than its path allows. An example is v2.4.0 for a path without /v2, as is
+// common for programs. The highest comes first.
+func (bs *Bases) higherMajorTags(b *Base) (names []string) {
 	if b.Ecosystem != workspace.Go || b.Untagged {
-		return ReleaseTag{}, false
+		return nil
 	}
 	for _, tag := range bs.Tags.seriesOf(b.TagPrefix) {
 		if tag.Version.Part(0) <= max(1, b.Declared.Part(0)) {
@@ -143,22 +144,25 @@ func (bs *Bases) higherMajorTag(b *Base) (ReleaseTag, bool) {
 			return own.Name == tag.Name
 		}
 		if !slices.ContainsFunc(b.Past, isLater) && !slices.ContainsFunc(bs.Packages, ownsTag) {
-			return tag, true
+			names = append(names, tag.Name)
 		}
 	}
-	return ReleaseTag{}, false
+	return names
 }
 
-// warnOfHigherMajor reports a release that goes back below a [Bases.higherMajorTag]. That is right for those who import
-// or install the module, because they go by its path. But those who download a program get the code of version 2 as 1.6.1.
-func (ch *checker) warnOfHigherMajor(r *Release) {
-	b := r.Base
-	if tag, ok := ch.higherMajorTag(b); ok {
-		ch.Warnings.add("%s is below the tag %s, whose major version the module path does not allow. "+
-			"Correct go.mod, or add the tag to ignore-tags in %s.\n"+
-			"To count from that tag, release a program as a plain package, with these entries under packages:\n"+
-			"  %s: {release: false}\n  %s-cli: {dir: %q, tag: %q}",
-			r, tag.Name, config.FileName, b, path.Base(b.ID), b.Dir, b.TagPrefix+"{version}")
+// checkHigherMajors refuses the releases that go back below one of the [Bases.higherMajorTags].
+// Those who download a program would get the code of version 2 as 1.6.1.
+func (ch *checker) checkHigherMajors() {
+	for _, r := range ch.run.Releases {
+		b := r.Base
+		if tags := ch.higherMajorTags(b); tags != nil {
+			ch.refuse("%s is below the tag %s, whose major version the module path does not allow.\n"+
+				"To count from that tag, add its major version to the path in go.mod. "+
+				"Or release a program as a plain package, with these entries under packages in %s:\n"+
+				"  %s: {release: false}\n  %s-cli: {dir: %q, tag: %q}\n"+
+				"If that major version was a mistake, add this instead:\n  ignore-tags: [\"%s\"]",
+				r, tags[0], config.FileName, b, path.Base(b.ID), b.Dir, b.TagPrefix+"{version}", strings.Join(tags, `", "`))
+		}
 	}
 }
 

@@ -120,45 +120,45 @@ func TestMaintenanceBranches(t *testing.T) {
 	})
 }
 
-// TestHigherMajorTags checks that a Go module whose path has no /v2 gets a warning if a tag x/v2.4.0 follows its last
+// TestHigherMajorTags checks that a Go module whose path has no /v2 is refused if a tag x/v2.4.0 follows its last
 // release.
 func TestHigherMajorTags(t *testing.T) {
 	module := map[string]string{"x/go.mod": "module example.com/m/x"}
 	history := sinceTags("a@1.0.0 x/v1.6.0", "x/x|chore: x", "tag x/v2.4.0", "x/x|fix: y")
 	for _, c := range []struct {
 		scenario
-		warns bool
+		isRefused bool
 	}{
-		{name: "after the last release", history: history, warns: true},
-		{name: "first release", history: sinceTags("a@1.0.0 x/v2.4.0", "x/x|fix: y"), warns: true},
+		{name: "after the last release", history: history, isRefused: true},
+		{name: "first release", history: sinceTags("a@1.0.0 x/v2.4.0", "x/x|fix: y"), isRefused: true},
 		{
 			name: "past an ignored tag", settings: "ignore-tags: [x/v3.0.0]", history: append(history[:4:4], "tag x/v3.0.0"),
-			warns: true,
+			isRefused: true,
 		},
-		{name: "ignored", settings: "ignore-tags: [x/v2.*]", history: history, warns: false},
+		{name: "ignored", settings: "ignore-tags: [x/v2.*]", history: history, isRefused: false},
 		{
 			name: "before the last release", history: sinceTags("a@1.0.0 x/v2.4.0", "x/x|chore: x", "tag x/v1.6.0", "x/x|fix: y"),
-			warns: false,
+			isRefused: false,
 		},
 		{
 			name: "on another branch", history: sinceTags("a@1.0.0 x/v1.6.0", "x/x|fix: y"), tagsElsewhere: []string{"x/v2.4.0"},
-			warns: false,
+			isRefused: false,
 		},
 		{
 			name: "of another module", history: history,
-			files: map[string]string{"x/go.mod": module["x/go.mod"], "x/v2/go.mod": "module example.com/m/x/v2"},
-			warns: false,
+			files:     map[string]string{"x/go.mod": module["x/go.mod"], "x/v2/go.mod": "module example.com/m/x/v2"},
+			isRefused: false,
 		},
 	} {
 		if c.files == nil {
 			c.files = module
 		}
 		p, err := c.plan(t)
-		if err != nil || p.Refusals() != nil || len(p.Releases) != 1 {
+		if err != nil || len(p.Releases) != 1 {
 			t.Fatalf("%s: got %v and the error %v", c.name, p, err)
 		}
-		if strings.Contains(strings.Join(p.Warnings, "\n"), "is below the tag x/v2.4.0") != c.warns {
-			t.Errorf("%s: got the warnings %q", c.name, p.Warnings)
+		if err := p.Refusals(); (err != nil) != c.isRefused || err != nil && !strings.Contains(err.Error(), `ignore-tags: ["x/v2.4.0"]`) {
+			t.Errorf("%s: got the refusal %v", c.name, err)
 		}
 	}
 }
