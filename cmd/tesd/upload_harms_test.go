@@ -22,8 +22,9 @@ func TestPackageInAnotherFolder(t *testing.T) {
 
 	p.sh(inRepo+"refuse --index $INDEX", "the archive has TypeScript sources, but no entry point")
 
-	p.sh(inRepo + `echo 'packages: {oak: {upload: cd ../../dist/oak && npm publish}}' >> tesd.yaml
-		git commit -qam 'chore: upload the build'; tesd publish
+	p.sh(inRepo + `echo 'packages: {oak: {upload: "cd ../.. && npm publish ./dist/oak ${npm_config_provenance:+--provenance=$npm_config_provenance}"}}' >> tesd.yaml
+		sed -i.ignored 's/}$/, "publishConfig": {"provenance": true}}/' projects/oak/package.json; rm projects/oak/package.json.ignored
+		git commit -qam 'chore: upload the build'; npm_config_provenance=false tesd publish
 		mkdir ../user; cd ../user; npm install --prefix . oak@1.0.1; test "$(node -p 'require("oak").a')" = 1`)
 }
 
