@@ -7,6 +7,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path/filepath"
 	"slices"
@@ -14,23 +15,27 @@ import (
 	"strings"
 )
 
-// FilesAt returns the contents of the regular files of a commit that wanted selects, by path.
-func (r *Repo) FilesAt(ctx context.Context, commit string, wanted func(path string) bool) (map[string][]byte, error) {
-	var paths, ids []string
-	err := r.records(ctx, "", []string{"ls-tree", "-r", "-z", "--end-of-options", commit}, func(entry string) {
+// FileIDs returns the blob ids of the regular files of a commit that wanted selects, by path.
+func (r *Repo) FileIDs(ctx context.Context, commit string, wanted func(path string) bool) (map[string]string, error) {
+	ids := make(map[string]string)
+	return ids, r.records(ctx, "", []string{"ls-tree", "-r", "-z", "--end-of-options", commit}, func(entry string) {
 		info, path, _ := strings.Cut(entry, "\t") // info is "MODE TYPE ID"
 		if isRegular := strings.HasPrefix(info, "100"); isRegular && wanted(path) {
-			paths = append(paths, path)
-			ids = append(ids, info[strings.LastIndexByte(info, ' ')+1:])
+			ids[path] = info[strings.LastIndexByte(info, ' ')+1:]
 		}
 	})
+}
+
+// FilesAt is like [Repo.FileIDs], but returns the contents.
+func (r *Repo) FilesAt(ctx context.Context, commit string, wanted func(path string) bool) (map[string][]byte, error) {
+	ids, err := r.FileIDs(ctx, commit, wanted)
 	if err != nil {
 		return nil, err
 	}
-	blobs, err := r.Blobs(ctx, ids)
-	files := make(map[string][]byte, len(paths))
-	for i, path := range paths {
-		files[path] = blobs[ids[i]]
+	blobs, err := r.Blobs(ctx, slices.Collect(maps.Values(ids)))
+	files := make(map[string][]byte, len(ids))
+	for path, id := range ids {
+		files[path] = blobs[id]
 	}
 	return files, err
 }
