@@ -13,7 +13,6 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
-	"github.com/tesd/tesd/internal/text/redact"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -165,7 +164,7 @@ func (c *Checkout) addCommits(ctx context.Context, h *plan.Ancestry, rev string)
 		trace, isRelease := traceOf(g)
 		commit := &plan.Commit{ID: g.ID, Parents: g.Parents, Time: g.Time.Unix(), Reservation: trace.Reservation}
 		if !isRelease || !isOnlyRelease(g.Message) {
-			commit.Intent = rules.Parse(redact.URLs(g.Message), len(g.Parents))
+			commit.Message = rules.Text(g.Message, len(g.Parents))
 		}
 		h.Add(commit, trace.Versions...)
 		if isRelease {

@@ -135,7 +135,11 @@ func (s scenario) addCommits(facts *plan.Facts) (traces []plan.Trace) {
 	case "later":
 		ancestry.Add(&plan.Commit{ID: "later", Parents: []string{"release"}})
 	case "revert":
-		ancestry.Add(&plan.Commit{ID: "revert", Parents: []string{"release"}, Intent: &intent.Commit{Reverts: []string{"release"}}})
+		message := &intent.Text{
+			Parse:     func() *intent.Commit { return &intent.Commit{Reverts: []string{"release"}} },
+			MayRevert: func() bool { return true },
+		}
+		ancestry.Add(&plan.Commit{ID: "revert", Parents: []string{"release"}, Message: message})
 	}
 	hasRelease := s.head != "source" && s.head != "rewritten"
 	if hasRelease {

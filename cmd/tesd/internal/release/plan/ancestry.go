@@ -11,17 +11,22 @@ import (
 type Commit struct {
 	ID          string
 	Parents     []string
-	Time        int64          // of the committer, in Unix seconds; only for callers
-	Intent      *intent.Commit // nil for a release commit
-	Reservation uint64         // of a release commit
-	Truncated   bool           // a shallow clone lacks its parents
+	Time        int64        // of the committer, in Unix seconds; only for callers
+	Message     *intent.Text // nil for a release commit
+	Reservation uint64       // of a release commit
+	Truncated   bool         // a shallow clone lacks its parents
 
 	position int32   // in Ancestry.Commits
 	imported *Import // set by [Ancestry.FindImports] if the commit comes from another repository
 }
 
 // Parsed returns what the message of a commit says, or nil for a release commit.
-func (c *Commit) Parsed() *intent.Commit { return c.Intent }
+func (c *Commit) Parsed() *intent.Commit {
+	if c.Message == nil {
+		return nil
+	}
+	return c.Message.Parse()
+}
 
 // Follows reports whether c is other, or is newer by the order of [Ancestry.Commits], even on a parallel branch.
 func (c *Commit) Follows(other *Commit) bool { return c.position <= other.position }

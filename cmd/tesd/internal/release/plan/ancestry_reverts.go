@@ -35,7 +35,7 @@ func (a *Ancestry) isRevertedAfter(c, since *Commit) bool {
 // originalsOf returns the commits that a commit says it reverts, as in "This reverts commit ID". An id that names no
 // older commit of HEAD gives nil in the list. A rebase changes ids, so the title in `Revert "TITLE"` is the fallback.
 func (a *Ancestry) originalsOf(c *Commit) (originals []*Commit) {
-	if c.Parsed() == nil {
+	if !c.saysRevert() {
 		return nil
 	}
 	for _, id := range c.Parsed().Reverts {
@@ -50,7 +50,7 @@ func (a *Ancestry) originalsOf(c *Commit) (originals []*Commit) {
 		return originals
 	}
 	for _, other := range a.named(c.Parsed().RevertsTitle) {
-		if !other.Follows(c) && slices.Contains(other.titles(), intent.TitleKey(c.Parsed().RevertsTitle)) {
+		if !other.Follows(c) && slices.Contains(other.titles(other.Parsed()), intent.TitleKey(c.Parsed().RevertsTitle)) {
 			return []*Commit{other}
 		}
 	}
@@ -59,12 +59,12 @@ func (a *Ancestry) originalsOf(c *Commit) (originals []*Commit) {
 
 // titles returns the key of a commit's title. A merge also has the conventional title of its pull request, which a
 // forge puts into the body, and quotes when it reverts that pull request.
-func (c *Commit) titles() []string {
-	mergesPull := c.isMerge() && c.Parsed().Pull != ""
-	if mergesPull && len(c.Parsed().Sources) == 1 {
-		return []string{intent.TitleKey(c.Parsed().Title), intent.TitleKey(c.Parsed().Sources[0])}
+func (c *Commit) titles(head *intent.Commit) []string {
+	mergesPull := c.isMerge() && head.Pull != ""
+	if mergesPull && len(head.Sources) == 1 {
+		return []string{intent.TitleKey(head.Title), intent.TitleKey(head.Sources[0])}
 	}
-	return []string{intent.TitleKey(c.Parsed().Title)}
+	return []string{intent.TitleKey(head.Title)}
 }
 
 // named returns the commits that have a title, or whose pull request has that title or a number such as "#12", newest first.
@@ -72,10 +72,11 @@ func (a *Ancestry) named(name string) []*Commit {
 	if a.byName == nil {
 		a.byName = make(map[string][]*Commit)
 		for _, c := range a.Commits {
-			if c.Parsed() == nil {
+			if c.Message == nil {
 				continue
 			}
-			for _, key := range slices.Compact(append(c.titles(), intent.TitleKey(c.Parsed().PullTitle), "#"+c.Parsed().Pull)) {
+			head := c.Message.Head()
+			for _, key := range slices.Compact(append(c.titles(head), intent.TitleKey(head.PullTitle), "#"+head.Pull)) {
 				if key != "" && key != "#" {
 					a.byName[key] = append(a.byName[key], c)
 				}

@@ -53,7 +53,8 @@ func (a *Ancestry) pairsOf(c *Commit) (pairs []*pair) {
 
 // saysRevert reports whether the message of a commit names something that the commit reverts.
 func (c *Commit) saysRevert() bool {
-	return c.Parsed() != nil && (c.Parsed().Reverts != nil || c.Parsed().RevertsPulls != nil || c.Parsed().RevertsTitle != "")
+	mayRevert := c.Message != nil && c.Message.MayRevert()
+	return mayRevert && (c.Parsed().Reverts != nil || c.Parsed().RevertsPulls != nil || c.Parsed().RevertsTitle != "")
 }
 
 // addPairs adds the pairs of a commit. It goes on with the originals, even released ones, which can be reverts too.

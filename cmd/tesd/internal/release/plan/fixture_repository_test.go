@@ -240,7 +240,7 @@ func (r *repository) addTo(facts *plan.Facts, rules *intent.CommitRules, shallow
 		if c.wrote != nil {
 			added.Reservation = 7
 		} else if number > 0 {
-			added.Intent = rules.Parse(c.message, len(c.parents))
+			added.Message = rules.Text(c.message, len(c.parents))
 		}
 		facts.Ancestry.Add(added, c.wrote...)
 	}
