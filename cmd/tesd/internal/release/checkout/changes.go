@@ -18,6 +18,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/text/phrase"
+	"github.com/tesd/tesd/internal/version"
 	"golang.org/x/sync/errgroup"
 )
 
@@ -47,6 +48,14 @@ func (c *Checkout) readChanges(ctx context.Context, bases *plan.Bases) (changes 
 			files, _ := c.Repo.Unattended().SiblingBlobs(ctx, names)
 			return files, nil
 		}
+	}
+	changes.FindBreaks = func(next map[*plan.Base]version.Version, planned []*plan.Release) ([]plan.Break, error) {
+		announced, err := c.findUnreleasedBreaks(ctx, bases.Workspace, next)
+		if err != nil {
+			return nil, err
+		}
+		exported, err := c.findExportedBreaks(ctx, bases.Workspace, next, planned)
+		return append(announced, exported...), err
 	}
 	if changes.Reverts, err = c.readFiles(ctx, bases.RevertDiffs(), git.DiffOptions{}); err != nil {
 		return changes, err
@@ -257,27 +266,28 @@ func (c *Checkout) filesForGit(w *workspace.Workspace, folder string) (files []s
 	return files
 }
 
-// checkChangesetFolder returns a warning for each file that looks like a changeset, but is not read
-// as one. It also warns of a changeset that counts only in this clone, because git ignores it.
-func (c *Checkout) checkChangesetFolder(w *workspace.Workspace, folder string) (warnings []string) {
-	names, _ := doublestar.Glob(os.DirFS(filepath.Join(c.Root, folder)), "**", doublestar.WithNoFollow())
-	for _, name := range names {
-		dir, base := path.Split(name)
-		content, _ := c.readFile(path.Join(folder, name)) // what cannot be read does not look like a changeset
-		s := intent.ParseChangeset(path.Join(folder, name), content)
-		isRead := (dir == "" || dir == "pre/") && intent.MayBeChangeset(base)
-		switch {
-		case s == nil:
-		case !isRead && w.IsIgnored(s.Path): // such as the backup of an editor
-		case w.IsIgnored(s.Path):
-			warnings = append(warnings, s.Path+" counts here, but git ignores it, so other clones plan without it. "+
-				`Delete it, or add it with "git add --force"`)
-		case !isRead && s.Lines != nil:
-			warnings = append(warnings, fmt.Sprintf("%s looks like a changeset, but its name keeps it from being read. "+
-				"If it should count, give it a name such as %s/my-change.md", s.Path, folder))
+// findUnreadChangesets returns [plan.Changes.Unread], and a warning for each changeset that counts
+// only in this clone, because git ignores it.
+func (c *Checkout) findUnreadChangesets(pr *plan.Project) (unread []*intent.Changeset, warnings []string) {
+	for _, folder := range append([]string{pr.Changesets.Dir}, pr.ChangesetFolder.Others...) {
+		names, _ := doublestar.Glob(os.DirFS(filepath.Join(c.Root, folder)), "**", doublestar.WithNoFollow())
+		for _, name := range names {
+			dir, base := path.Split(name)
+			content, _ := c.readFile(path.Join(folder, name)) // what cannot be read does not look like a changeset
+			s := intent.ParseChangeset(path.Join(folder, name), content)
+			isRead := folder == pr.Changesets.Dir && (dir == "" || dir == "pre/") && intent.MayBeChangeset(base)
+			switch {
+			case s == nil:
+			case !isRead && pr.Workspace.IsIgnored(s.Path): // such as the backup of an editor
+			case pr.Workspace.IsIgnored(s.Path):
+				warnings = append(warnings, s.Path+" counts here, but git ignores it, so other clones plan without it. "+
+					`Delete it, or add it with "git add --force"`)
+			case !isRead && s.Lines != nil:
+				unread = append(unread, s)
+			}
 		}
 	}
-	return warnings
+	return unread, warnings
 }
 
 // readNews reads the news fragments of a package.

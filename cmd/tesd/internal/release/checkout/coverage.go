@@ -38,7 +38,11 @@ func (c *Checkout) coverage(ctx context.Context, pr *plan.Project, bases []strin
 		r.Files[whole] = append(r.Files[whole], plan.FileChange{Path: change.Path})
 	}
 	if pr.Changesets != nil {
-		c.Warn(c.checkChangesetFolder(pr.Workspace, pr.Changesets.Dir))
+		unread, warnings := c.findUnreadChangesets(pr)
+		for _, s := range unread {
+			warnings = append(warnings, pr.DescribeUnread(s))
+		}
+		c.Warn(warnings)
 		if r.Changesets, err = c.readChangesetFolder(pr.Changesets.Dir); err != nil {
 			return nil, err
 		}

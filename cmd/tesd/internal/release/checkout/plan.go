@@ -7,23 +7,10 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 )
 
-// MakePlan returns the plan for a request.
+// MakePlan returns the plan for a request. It takes the steps of package plan, and reads what each
+// of them asks for.
 func (c *Checkout) MakePlan(ctx context.Context, pr *plan.Project, r plan.Request) (*plan.Plan, error) {
 	defer c.Progress.Start("planning")()
-	p, err := c.decide(ctx, pr, r)
-	if err != nil || r.Pinned != nil {
-		return p, err
-	}
-	if pr.Changesets != nil {
-		p.Warnings = append(p.Warnings, c.checkChangesetFolder(pr.Workspace, pr.Changesets.Dir)...)
-	}
-	breaks, err := c.findUnreleasedBreaks(ctx, p)
-	p.RefuseBreaks(breaks)
-	return p, err
-}
-
-// decide takes the steps of package plan, and reads what each of them asks for.
-func (c *Checkout) decide(ctx context.Context, pr *plan.Project, r plan.Request) (*plan.Plan, error) {
 	bases, err := c.locate(ctx, pr, r)
 	if err != nil {
 		return nil, err
@@ -31,6 +18,10 @@ func (c *Checkout) decide(ctx context.Context, pr *plan.Project, r plan.Request)
 	changes, err := c.readChanges(ctx, bases)
 	if err != nil {
 		return nil, err
+	}
+	var ignored []string
+	if pr.Changesets != nil && r.Pinned == nil {
+		changes.Unread, ignored = c.findUnreadChangesets(pr)
 	}
 	p, err := plan.Make(bases, changes)
 	if ctx.Err() != nil { // changes.ReadOld does not always report an interruption
@@ -42,6 +33,7 @@ func (c *Checkout) decide(ctx context.Context, pr *plan.Project, r plan.Request)
 	if err != nil {
 		return nil, err
 	}
+	p.Warnings = append(p.Warnings, ignored...)
 	if !c.Config.Infers() || r.Pinned != nil {
 		return p, nil
 	}

@@ -8,31 +8,32 @@ import (
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/version"
 )
 
-// findUnreleasedBreaks returns the releases that look compatible, but would take over notes under a
-// heading such as "Breaking changes" from the section "Unreleased" of their changelog.
-func (c *Checkout) findUnreleasedBreaks(ctx context.Context, p *plan.Plan) (breaks []plan.Break, err error) {
-	for _, r := range p.Releases {
-		settings := r.Base.Changelog
-		takesNotes := settings.Path != "" && settings.Label == "" && !settings.MarkersOnly
-		if !takesNotes || !p.MayHideBreak(r) {
+// findUnreleasedBreaks returns the packages whose next versions would take over the announcement of a
+// break from the section "Unreleased" of their changelog.
+func (c *Checkout) findUnreleasedBreaks(ctx context.Context, w *workspace.Workspace, next map[*plan.Base]version.Version) (breaks []plan.Break, err error) {
+	for b, v := range next {
+		settings := b.Changelog
+		if settings.Path == "" || settings.Label != "" || settings.MarkersOnly { // it takes no notes
 			continue
 		}
-		name := changelog.Page(settings.Path, r.NewVersion)
-		text, err := c.peekFile(p.Bases.Workspace, name)
+		name := changelog.Page(settings.Path, v.String())
+		text, err := c.peekFile(w, name)
 		if err != nil {
 			return nil, err
 		}
 		log := changelog.ParseFile(name, text)
-		heading := log.UnreleasedBreak()
-		if heading == "" || log.Has(r.NewVersion) {
+		announcement := log.UnreleasedBreak()
+		if announcement == "" || log.Has(v.String()) {
 			continue
 		}
-		if isStale, err := c.hasOnlyStaleNotes(ctx, r.Base, log); err != nil {
+		if isStale, err := c.hasOnlyStaleNotes(ctx, b, log); err != nil {
 			return nil, err
 		} else if !isStale {
-			breaks = append(breaks, plan.Break{Release: r, Sign: fmt.Sprintf(`%s lists %q under "Unreleased"`, name, heading)})
+			breaks = append(breaks, plan.Break{Base: b, Sign: fmt.Sprintf(`%s lists %.80q under "Unreleased"`, name, announcement), File: name})
 		}
 	}
 	return breaks, nil

@@ -303,7 +303,6 @@ func TestPendingVersions(t *testing.T) {
 		{name: "raised without a change", packages: patch, history: sinceTags("v1.0.0", "README.md|docs: x"), want: "v1.0.1"},
 		{
 			name: "raised too little", packages: patch, history: sinceTags("v1.0.0", "a/x|feat: x"), want: "v1.0.1",
-			warning: "although it has a minor change",
 		},
 		{
 			name: "argument below it", packages: []string{"a 1.4.0"}, history: sinceTags("v1.0.0"), args: []string{"1.2.0"},

@@ -5,6 +5,7 @@ import (
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
+	"github.com/tesd/tesd/internal/version"
 )
 
 // Changes holds what has happened since the last releases. The comment of each field says what the caller must read.
@@ -28,6 +29,9 @@ type Changes struct {
 	// Waiting has the changesets of the folder if the plan does not need them. They can be invalid.
 	Waiting []*intent.Changeset
 
+	// Unread has the files in any folder of changesets that have the content of one, but are not read.
+	Unread []*intent.Changeset
+
 	// ChangesetEvents has the commits that added or deleted each changeset, by its path, newest first.
 	ChangesetEvents map[string][]Event
 
@@ -50,6 +54,10 @@ type Changes struct {
 	// ReadOld, if set, returns further old files. The releases decide which ones are needed, and
 	// reading all in advance would be slow.
 	ReadOld func(names []string) (OldFiles, error)
+
+	// FindBreaks, if set, returns the signs of breaks in the changelogs and the sources of some
+	// packages, given their next versions and all planned releases. Reading all in advance would be slow.
+	FindBreaks func(next map[*Base]version.Version, planned []*Release) ([]Break, error)
 
 	// Replaced has the section of [Base.Replaced] in the changelog of a package.
 	Replaced map[*Package]changelog.Body

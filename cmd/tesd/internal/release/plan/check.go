@@ -16,6 +16,7 @@ type checker struct {
 	run *Plan
 
 	reported map[manifest.Span]bool // the ranges that a check has named; the others skip them
+	breaks   []Break                // the signs for which [checker.checkBreaks] has refused
 }
 
 func newChecker(p *Plan, moves map[*Base]*move) *checker {
@@ -39,14 +40,19 @@ func (ch *checker) check() error {
 	ch.checkNeeds()
 	ch.checkStranded()
 	ch.checkPeers()
-	ch.checkBreaks()
+	if err := ch.checkBreaks(); err != nil {
+		return err
+	}
+	ch.checkWholeHistory()
 	ch.checkCompanions()
 	ch.checkFirstVersions()
 	ch.checkOldTags()
 	ch.checkHigherMajors()
+	ch.checkSpelling()
 	ch.checkDates()
 	ch.checkLeavingRange()
 
+	ch.warnOfMissingTags()
 	ch.warnOfCommits()
 	ch.warnOfPins()
 	for _, r := range ch.Releases {
@@ -61,6 +67,7 @@ func (ch *checker) check() error {
 	ch.warnOfFinalUploads()
 	ch.warnOfRemainingPrereleases()
 	ch.warnOfWaitingChangesets()
+	ch.warnOfUnreadChangesets()
 	ch.warnOfPresumedReleases()
 	ch.suggestFirstRelease()
 	return nil

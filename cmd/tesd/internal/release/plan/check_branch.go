@@ -111,16 +111,24 @@ func (ch *checker) checkLeavingRange() {
 	}
 	var arguments []string
 	for _, r := range leaving {
-		arguments = append(arguments, r.EntityID+"="+r.NewVersion)
+		how := r.NewVersion
+		if ch.hidesBreak(r.Base) {
+			how = r.Base.breakingLevel().String()
+		}
+		arguments = append(arguments, r.EntityID+"="+how)
 	}
 	ch.refuse("the branch %s is named after a range that does not contain %s.\n%s. If it should leave that range, pass %s.",
 		ch.Branch.Name, phrase.List(leaving), advice, phrase.ShellCommand(arguments...))
 }
 
-// patchAdvice says how to give a package a patch, although its changes ask for more.
-func (bs *Bases) patchAdvice(b *Base) string {
-	if bs.Changesets != nil && !bs.NamePackages() {
+// patchAdvice says how to give a package a patch, although its changes ask for more. That must not
+// hide a break.
+func (p *Plan) patchAdvice(b *Base) string {
+	switch {
+	case p.Bases.Changesets != nil && !p.Bases.NamePackages():
 		return "lower the changesets of " + b.ID
+	case p.findBreaking([]*Base{b})[b.VersionGroup]:
+		return "first revert what breaks the users of " + b.ID
 	}
 	return "pass " + phrase.ShellQuote(b.ID+"=patch")
 }

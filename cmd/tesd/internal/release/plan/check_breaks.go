@@ -2,6 +2,7 @@ package plan
 
 import (
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
@@ -10,21 +11,45 @@ import (
 	"github.com/tesd/tesd/internal/version"
 )
 
-// People also announce a breaking change in forms that do not count, such as a heading in the
-// changelog. Most such announcements are true, but not all. So tesd neither counts them nor passes
-// over them: it refuses a compatible version until somebody has said which is meant.
+// A version is never compatible against a sign of a break, unless somebody has stated that version.
+// Most signs are true, but not all, and a major version cannot be undone either. So tesd neither
+// counts a sign nor passes over it: it refuses until somebody has said which is meant.
+// [Plan.findBreaks] lists the signs.
 
-// A Break is the announcement of a breaking change that a release does not count.
-type Break struct {
-	Release *Release
-	Sign    string // where it is, as in `commit 1f34658 has "Breaking: ..."`
-}
-
-// MayHideBreak reports whether users would get a release as a compatible update, although nobody
-// has said that it is one. A marked break is exempt, because the settings decide its version.
-func (p *Plan) MayHideBreak(r *Release) bool {
-	isChosen := r.isStated || r.hasBreak || p.Bases.NamePackages() || p.isNamed(r.Base)
-	return r.Base.looksCompatible(r.New) && !isChosen && !r.Private
+// checkBreaks refuses the releases that look compatible in spite of a sign of a break.
+func (ch *checker) checkBreaks() error {
+	if ch.Pinned != nil { // the first run has chosen the versions
+		return nil
+	}
+	run := ch.run.byBase()
+	compatible := make(map[*Base]version.Version)
+	for b, r := range run {
+		if b.looksCompatible(r.New) && !r.Private && !ch.isVouchedFor(b) {
+			compatible[b] = r.New
+		}
+	}
+	breaks, err := ch.findBreaks(compatible)
+	if err != nil {
+		return err
+	}
+	var signs, ifBreaking, ifCompatible []string
+	for _, found := range breaks {
+		r := run[found.Base]
+		// Whoever has raised a version by hand has weighed the doubtful signs, but may have missed a
+		// marked break. If one is marked and the version is still compatible, the settings want that.
+		if !found.isMarked && (r.isStated || r.hasBreak) {
+			continue
+		}
+		ch.breaks = append(ch.breaks, found)
+		signs = append(signs, fmt.Sprintf("%s looks compatible, but %s", r, found.Sign))
+		ifBreaking = append(ifBreaking, ch.howToBreak(r, found))
+		ifCompatible = append(ifCompatible, ch.howToDeny(r, found))
+	}
+	if signs != nil {
+		ch.refuse("%s.\nIf users must adapt, mark the breaking change:\n  %s\nIf nothing breaks, say so:\n  %s",
+			strings.Join(sortedSet(signs), ", and\n"), strings.Join(sortedSet(ifBreaking), "\n  "), strings.Join(sortedSet(ifCompatible), "\n  "))
+	}
+	return nil
 }
 
 // looksCompatible reports whether users would get a version as a compatible update.
@@ -33,76 +58,83 @@ func (b *Base) looksCompatible(v version.Version) bool {
 	return !last.IsZero() && v.HasLines() && !v.IsPrerelease() && sameLine(last, v)
 }
 
-// dropOutdatedFooters takes the verdicts of the packages that share a version. A footer Release-As
-// with a compatible version vouches only for the commits that its author had, so it lapses with a
-// later break.
-func (j *judge) dropOutdatedFooters(verdicts []*verdict) {
-	breaks := slices.DeleteFunc(slices.Clone(verdicts), func(v *verdict) bool { return !v.hasBreak() })
-	for _, v := range verdicts {
-		for i, change := range v.changes {
-			if change.Exact == "" || !v.base.canReach(change.Exact) {
-				continue
-			}
-			var hidden []*Commit
-			for _, other := range breaks {
-				if other.base.looksCompatible(v.base.Parse(change.Exact)) {
-					hidden = append(hidden, other.Commit)
-				}
-			}
-			if j.ancestry.between(hidden, v.Commit) != nil {
-				v.changes = slices.Clone(v.changes) // other packages share them
-				v.changes[i].Exact = ""
-				v.lapsed = change.Exact
-			}
+// breakingLevel returns the lowest level that gives a package an incompatible version.
+func (b *Base) breakingLevel() intent.Level {
+	if b.LastFinal().Part(0) == 0 {
+		return intent.Minor
+	}
+	return intent.Major
+}
+
+// isVouchedFor reports whether somebody has chosen a compatible version for a package: with an
+// argument, with a footer that has not lapsed, or by lowering a proposal. An argument such as
+// ui=patch does that too, but only for ui and its group, and not for the dependents that follow.
+func (p *Plan) isVouchedFor(b *Base) bool {
+	hasFooter := func(member *Base) bool {
+		return slices.ContainsFunc(p.asked[member], func(i intent.Intent) bool {
+			return i.Exact != "" && b.looksCompatible(b.Parse(i.Exact))
+		})
+	}
+	group := p.Bases.members(b.VersionGroup)
+	return p.isNamed(b) || slices.ContainsFunc(group, hasFooter) || slices.ContainsFunc(group, p.isLowered)
+}
+
+const emptyCommit = "git commit --allow-empty -m "
+
+// howToBreak says how to give a release an incompatible version.
+func (ch *checker) howToBreak(r *Release, found Break) string {
+	level := r.Base.breakingLevel()
+	switch {
+	case ch.NamePackages():
+		return "add the argument " + phrase.ShellQuote(r.EntityID+"="+level.String())
+	case found.isMarked: // only a raised version can have overruled it
+		next, _ := nextLine(r.Base.LastFinal())
+		return fmt.Sprintf("raise %s to %s in the files that have %s", r.Base, next, r.New)
+	case found.isUnread:
+		return fmt.Sprintf("move %s to a name such as %s", found.File, path.Join(ch.Changesets.Dir, "my-change.md"))
+	case ch.Changesets != nil:
+		return fmt.Sprintf("add a changeset that gives %s the scope %s", r.Base, level)
+	}
+	return emptyCommit + phrase.ShellQuote("feat("+r.EntityID+")!: WHAT BREAKS")
+}
+
+// howToDeny says how to keep the version of a release.
+func (ch *checker) howToDeny(r *Release, found Break) string {
+	argument := phrase.ShellQuote(r.EntityID + "=" + r.NewVersion)
+	switch {
+	case ch.NamePackages():
+		return "add the argument " + argument
+	case ch.Changesets == nil:
+		return emptyCommit + phrase.ShellQuote("chore("+r.EntityID+"): nothing breaks") + " -m " + phrase.ShellQuote("Release-As: "+r.NewVersion)
+	case found.isUnread:
+		return fmt.Sprintf("lower the scope in %s, or start its name with a dot if its change is for later", found.File)
+	case found.isMarked:
+		return "lower the scope in " + found.File
+	case found.File != "":
+		return "take that announcement out of " + found.File
+	case r.Base.TagsOnly:
+		return "name each release in the arguments, including " + argument
+	}
+	return fmt.Sprintf("write the version %s into %s", r.New, r.Base.Manifest)
+}
+
+// hidesBreak reports whether [checker.checkBreaks] has refused the release of a package.
+func (ch *checker) hidesBreak(b *Base) bool {
+	return slices.ContainsFunc(ch.breaks, func(found Break) bool { return found.Base == b })
+}
+
+// warnOfUnreadChangesets reports the unread changesets that no refusal names.
+func (ch *checker) warnOfUnreadChangesets() {
+	for _, s := range ch.changes.Unread {
+		isRefused := slices.ContainsFunc(ch.breaks, func(found Break) bool { return found.File == s.Path })
+		if !isRefused && ch.Changesets.Contains(s.Path) { // see [Project.checkChangesetNames] for other folders
+			ch.Warnings.add("%s", ch.DescribeUnread(s))
 		}
 	}
 }
 
-// hasBreak reports whether a commit that counts for a release marks or announces a break.
-func (v *verdict) hasBreak() bool {
-	isMarked := slices.ContainsFunc(v.changes, func(c intent.Change) bool { return c.Breaking })
-	isAnnounced := v.Parsed() != nil && v.Parsed().UncountedBreak != ""
-	return v.counts() && !v.base.Excluded && (isMarked || isAnnounced)
-}
-
-// checkBreaks refuses the releases with a commit that announces a break.
-func (ch *checker) checkBreaks() {
-	if ch.changes.Work == nil {
-		return
-	}
-	var breaks []Break
-	run := ch.run.byBase()
-	for _, c := range ch.changes.Work.commits {
-		if c.Parsed() == nil || c.Parsed().UncountedBreak == "" {
-			continue
-		}
-		for _, b := range ch.countsFor(c.Commit) {
-			if r := run[b]; r != nil && ch.MayHideBreak(r) {
-				breaks = append(breaks, Break{r, fmt.Sprintf("commit %.7s has %.80q", c.ID, c.Parsed().UncountedBreak)})
-			}
-		}
-	}
-	ch.RefuseBreaks(breaks)
-}
-
-// RefuseBreaks adds the announced breaks, if any, to [Plan.Refusals].
-func (p *Plan) RefuseBreaks(breaks []Break) {
-	if breaks == nil {
-		return
-	}
-	var signs, marks, statements []string
-	for _, b := range breaks {
-		r := b.Release
-		signs = append(signs, fmt.Sprintf("%s looks compatible, but %s", r, b.Sign))
-		const commit = "\n  git commit --allow-empty -m "
-		marks = append(marks, commit+phrase.ShellQuote("feat("+r.EntityID+")!: WHAT BREAKS"))
-		statements = append(statements, commit+phrase.ShellQuote("chore("+r.EntityID+"): nothing breaks")+
-			" -m "+phrase.ShellQuote("Release-As: "+r.NewVersion))
-	}
-	advice := "If users must adapt, mark the breaking change:" + strings.Join(sortedSet(marks), "") +
-		"\nIf nothing breaks, state the version:" + strings.Join(sortedSet(statements), "")
-	if p.Bases.Changesets != nil { // only a changelog can be the sign
-		advice = "If users must adapt, add a changeset with the scope major, or minor below 1.0. If nothing breaks, change that heading."
-	}
-	p.refusals = append(p.refusals, Conflictf("%s.\n%s", strings.Join(slices.Compact(signs), ", and\n"), advice))
+// DescribeUnread returns the warning about a file that has the content of a changeset, but not the name.
+func (pr *Project) DescribeUnread(s *intent.Changeset) string {
+	return fmt.Sprintf("%s looks like a changeset, but its name keeps it from being read. "+
+		"If it should count, give it a name such as %s/my-change.md", s.Path, pr.Changesets.Dir)
 }

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
 	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/version"
@@ -36,10 +37,62 @@ func (ch *checker) checkFirstVersions() {
 	}
 }
 
+// checkWholeHistory refuses a major step that comes from counting all commits of a package. The
+// version in its manifest may already have taken that step.
+func (ch *checker) checkWholeHistory() {
+	var problems, tags, firsts []string
+	for _, r := range ch.run.Releases {
+		if b := r.Base; ch.repeatsMajor(r) {
+			problems = append(problems, fmt.Sprintf("%s has no known release, so all its commits count, and they lead from %s to %s", b, b.Declared, r.New))
+			if !b.Untagged {
+				tags = append(tags, "\n  git tag "+phrase.ShellQuote(b.TagFormat.Tag(b.Declared.String()))+" COMMIT")
+			}
+			firsts = append(firsts, "\n  "+emptyCommit+phrase.ShellQuote("chore("+b.ID+"): first release")+" -m "+phrase.ShellQuote("Release-As: "+b.Declared.String()))
+		}
+	}
+	if problems != nil {
+		ch.refuse("%s.\nIf the version in the manifest is published, set baseline or old-tags in %s, or tag the commit that has its code, and push the tag.%s\n"+
+			"Otherwise, state the first version:%s", strings.Join(problems, ", and\n"), config.FileName, strings.Join(tags, ""), strings.Join(firsts, ""))
+	}
+}
+
+// repeatsMajor reports whether only the whole history of a package gives it a major step, which
+// nobody has asked for, and which users would get.
+func (ch *checker) repeatsMajor(r *Release) bool {
+	b := r.Base
+	from := b.Declared.Part(0)
+	if !r.hasBreak || r.isStated || from == 0 || r.New.Part(0) <= from || !r.New.HasLines() || !ch.countsWhole(b) || ch.NamePackages() {
+		return false
+	}
+	isPublic := func(member *Base) bool { return member.IsDistributed() && ch.moves[member] != nil }
+	breaksAnyway := func(member *Base) bool {
+		return ch.moves[member] != nil && ch.moves[member].isBreaking && !ch.countsWhole(member)
+	}
+	group := ch.members(b.VersionGroup)
+	return slices.ContainsFunc(group, isPublic) && !slices.ContainsFunc(group, breaksAnyway)
+}
+
+// countsWhole reports whether all commits of a package count, because it has no known release.
+func (ch *checker) countsWhole(b *Base) bool {
+	return ch.changes.Work != nil && ch.changes.Work.byPackage[b.index].countsWhole
+}
+
+// checkSpelling refuses a tag that is named after a folder which git spells in another case. It would
+// not be the name under which other clones, or Go, look for the release.
+func (ch *checker) checkSpelling() {
+	for _, r := range ch.run.Releases {
+		if inGit := ch.DirsInGit[r.Dir]; inGit != nil && strings.HasPrefix(r.Tag(), r.Dir+"/") {
+			ch.refuse("%s would get the tag %s, but git knows the folder %s as %s. Give the folder that name.", r, r.Tag(), r.Dir, inGit[0])
+		}
+	}
+}
+
 // A Latest is the version that users get of a released package, according to one of its indexes.
 type Latest struct {
 	Release *Release
 	Version string // as the index spells it
+
+	IsUnknown bool // the index is stated, but gives no answer
 
 	HasDistTags bool // an upload becomes the latest even if it is lower
 	HasOwnTag   bool // the settings give the upload another dist-tag than "latest"
@@ -71,7 +124,7 @@ func (p *Plan) CheckLatest(all []Latest) error {
 		}
 	}
 	if problems == nil {
-		return nil
+		return checkUnansweredStarts(all)
 	}
 	namesake := ""
 	if firsts != nil {
@@ -85,11 +138,37 @@ func (p *Plan) CheckLatest(all []Latest) error {
 		phrase.AllOf(sortedSet(problems)), strings.Join(sortedSet(tags), "\n  "), namesake)
 }
 
+// checkUnansweredStarts returns an error if a package would start from 0.0.0, and only the missing
+// answer of its index could show that it has moved here. A new member that a dependent needs is
+// known to be new, and one that follows its group has that group's version.
+func checkUnansweredStarts(all []Latest) error {
+	var names, arguments []string
+	for _, l := range all {
+		r, b := l.Release, l.Release.Base
+		isBroughtAlong := r.Cause != "" && !slices.Contains(r.Updated, r.Cause)
+		if l.IsUnknown && b.neverReleased() && hasOnlyZeros(b.Declared) && !r.isStated && !isBroughtAlong {
+			names = append(names, r.String())
+			arguments = append(arguments, b.ID+"="+r.NewVersion)
+		}
+	}
+	if names == nil {
+		return nil
+	}
+	return Conflictf("the index gives no answer, so tesd cannot tell whether these are first versions: %s.\n"+
+		"If such a package has moved here, tag the commit that has the code of its last release, and push the tag.\n"+
+		"If it is new, state its version: in a Release-As footer, or with the arguments %s.",
+		phrase.AllOf(sortedSet(names)), phrase.ShellCommand(sortedSet(arguments)...))
+}
+
 // hasExactArgument reports whether an argument has stated the version, in this run or in the one that
 // wrote the proposal.
 func (p *Plan) hasExactArgument(r *Release) bool {
 	isExact := func(i intent.Intent) bool { return i.Exact != "" }
-	return p.Bases.proposed(r.Base).Named || slices.ContainsFunc(SoleGroup([]*Package{r.Base.Package}), func(member *Package) bool {
+	if !p.Bases.hasArgument(r.Base) {
+		entry := p.Bases.proposed(r.Base)
+		return entry.Named && !entry.Relative
+	}
+	return slices.ContainsFunc(SoleGroup([]*Package{r.Base.Package}), func(member *Package) bool {
 		return slices.ContainsFunc(p.Bases.Arguments.intents[member], isExact)
 	})
 }

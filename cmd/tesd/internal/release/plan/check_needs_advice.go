@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
@@ -45,6 +46,9 @@ func (n need) describe() string {
 	switch n.cause {
 	case isPrivate:
 		problem = fmt.Sprintf("%s needs %s, which is private, so users cannot download it", dependent, n.Member)
+		if n.LacksVersion() {
+			problem = fmt.Sprintf("%s needs %s, which has no version, so it is never released", dependent, n.Member)
+		}
 	case wasPrivate:
 		problem = fmt.Sprintf("%s needs %s, which was private at its last release", dependent, n.Member)
 	case isUnknown:
@@ -65,6 +69,9 @@ func (n need) describe() string {
 func (p *Plan) adviseOn(n need) string {
 	bs, on := p.Bases, n.member
 	switch {
+	case n.cause == isPrivate && n.LacksVersion():
+		return fmt.Sprintf("If your build copies %s into %s, make it a development dependency. "+
+			`If everybody may see %[1]s, add "version": "0.0.0" to its manifest, and release it.`, n.Member, n.dependent)
 	case n.cause == isPrivate:
 		return fmt.Sprintf("If your build copies %s into %s, make it a development dependency. If %[2]s goes to no index, mark it as private too. "+
 			"If everybody may see %[1]s, make it public, and release it.", n.Member, n.dependent)
@@ -75,7 +82,7 @@ func (p *Plan) adviseOn(n need) string {
 		return fmt.Sprintf("If the %s in the index is somebody else's, rename yours. If it is yours, tag that release, or set a baseline in %s.", on, config.FileName)
 	case n.cause == isAwaited:
 		return fmt.Sprintf("%s@%s is tagged or recorded. If it is staged, approve it first, and if it was only just uploaded, wait for the index. "+
-			"If it was never uploaded, %s.", on, n.version, p.adviseOnChange([]string{on.ID}))
+			"If it was never uploaded, %s.", on, n.version, p.adviseOnNextVersions([]need{n}))
 	case n.cause == isPrerelease && p.CouldBePrerelease():
 		return "Release a final version of " + on.ID + " first. To make them all pre-releases instead, use a branch in publish.preid, " +
 			"and name the pre-release only on that branch. You can also pass --preid, but the next run on a branch of final versions then makes them final."
@@ -93,12 +100,19 @@ func (p *Plan) adviseOn(n need) string {
 
 // adviseOnMissing says how to provide the members that some needs lack, or returns "" for no needs.
 func (p *Plan) adviseOnMissing(missing []need) string {
-	var members, arguments []string
+	var (
+		members, arguments []string
+		ofTagged           []need
+	)
 	mayBePublished := false
 	run := p.byBase()
 	for _, n := range missing {
 		mayBePublished = mayBePublished || n.cause == isUnknown
-		if run[n.member] == nil && !n.member.Excluded {
+		switch {
+		case run[n.member] != nil, n.member.Excluded:
+		case n.isMetByNextVersion():
+			ofTagged = append(ofTagged, n)
+		default:
 			members = append(members, n.Member)
 			arguments = append(arguments, n.argument())
 		}
@@ -106,6 +120,9 @@ func (p *Plan) adviseOnMissing(missing []need) string {
 	var advice []string
 	if mayBePublished {
 		advice = append(advice, "If such a version is published, fetch all tags, tag that release, or set a baseline in "+config.FileName+".")
+	}
+	if ofTagged != nil {
+		advice = append(advice, "To release what is missing, "+p.adviseOnNextVersions(ofTagged)+".")
 	}
 	if members != nil {
 		release := "To release what is missing, " + p.adviseOnChange(sortedSet(members))
@@ -129,6 +146,36 @@ func (n need) argument() string {
 		return ""
 	}
 	return on.ID + "=" + on.Declared.String()
+}
+
+// isMetByNextVersion reports whether a member has releases, and any further one meets the need. That
+// is so if the range accepts the last one, because it then moves with the next.
+func (n need) isMetByNextVersion() bool {
+	return !n.member.Last.IsZero() && n.RangeAccepts(n.Text, n.member.Last.String())
+}
+
+// adviseOnNextVersions says how to release the next versions of members whose last ones the index
+// lacks. Their dependents may follow, so the arguments also name those that ask for more than a patch.
+func (p *Plan) adviseOnNextVersions(needs []need) string {
+	var members, dependents []*Base
+	var ids []string
+	for _, n := range needs {
+		members, ids = append(members, n.member), append(ids, n.member.ID)
+		if n.release != nil && p.Bases.Changesets == nil && !n.dependent.Last.IsZero() {
+			dependents = append(dependents, n.dependent)
+		}
+	}
+	var arguments []string
+	levels := p.adviseLevels(slices.Concat(members, dependents))
+	for b, level := range levels {
+		if slices.Contains(members, b) || level > intent.Patch {
+			arguments = append(arguments, b.ID+"="+level.String())
+		}
+	}
+	if slices.ContainsFunc(members, func(b *Base) bool { return levels[b] == intent.None }) {
+		return "choose the next version of " + phrase.AllOf(sortedSet(ids)) + ", and name it with an argument of the form PACKAGE=VERSION"
+	}
+	return "run your command with the arguments " + phrase.ShellCommand(sortedSet(arguments)...)
 }
 
 // adviseOnChange says how to release some packages together, in a way that also works from CI.

@@ -103,7 +103,7 @@ func TestMissingMembers(t *testing.T) {
 		},
 		"hotfix": {
 			given: firstRelease(released("a@1.0.0 b@1.0.0", private), taggedElsewhere("a@2.0.0"), func(s *scenario) { s.branch = "urgent" }),
-			want:  `add a "fix" commit`,
+			want:  "run your command with the arguments a=minor b=patch",
 		},
 		"hidden tags":     {given: firstRelease(released("a@1.0.0", "{}"), pass("a=minor"), cloneWithoutTags), want: "fetch all tags"},
 		"excluded member": {given: firstRelease(configure("packages: {b: {release: false}}")), want: "excludes b from releases"},
@@ -178,6 +178,9 @@ func TestPrivateDependencies(t *testing.T) {
 			want := ""
 			if c.isRefused {
 				want = "a@1.1.0 needs b, which is private"
+			}
+			if name == "member without a version" {
+				want = "a@1.1.0 needs b, which has no version"
 			}
 			checkRefusal(t, p.Refusals(), want)
 		})

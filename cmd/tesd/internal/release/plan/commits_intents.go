@@ -19,7 +19,6 @@ func (p *planner) readCommits() {
 			}
 		}
 	}
-	p.warnOfMissingTags()
 }
 
 // origin returns what the notes of a commit link to. A commit that names no pull request gets that of the closest merge
@@ -55,9 +54,6 @@ func (p *planner) addCommit(v *verdict, origin changelog.Origin) {
 	b := v.base
 	if v.unpushed != nil {
 		v.reason = "already released in " + v.unpushed.Version.String()
-	}
-	if v.lapsed != "" {
-		p.Warnings.add(`commit %.7s: ignoring "Release-As: %s", because a later commit has a breaking change`, v.ID, v.lapsed)
 	}
 	for _, change := range v.changes {
 		if !p.getsNote(change, b) {

@@ -45,6 +45,11 @@ func NewLayout(pr *Project) *Layout {
 			l.hasPaths = append(l.hasPaths, p)
 		}
 	}
+	for dir, names := range pr.DirsInGit {
+		for _, name := range names {
+			l.byDir[name] = l.byDir[dir]
+		}
+	}
 	return l
 }
 

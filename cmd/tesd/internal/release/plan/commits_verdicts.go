@@ -17,7 +17,8 @@ type verdict struct {
 	changes []intent.Change // those that count
 	reason  string          // why the commit does not count; empty if it does
 	remark  string          // why the commit counts in spite of a revert
-	lapsed  string          // the version of a footer Release-As that [judge.dropOutdatedFooters] has dropped
+
+	mayRestoreBreak bool // see [judge.mayRestoreBreak]
 }
 
 func (v *verdict) counts() bool { return v.reason == "" }
@@ -92,11 +93,15 @@ func (j *judge) verdicts() map[*Commit][]*verdict {
 	byGroup := make(map[*Group][]*verdict)
 	for i, verdicts := range byPackage {
 		j.cancel(verdicts)
+		for _, v := range verdicts {
+			v.mayRestoreBreak = j.mayRestoreBreak(v)
+		}
 		group := j.bases.List[i].VersionGroup
 		byGroup[group] = append(byGroup[group], verdicts...)
 	}
+	unplaced := j.unplacedBreaks()
 	for _, verdicts := range byGroup {
-		j.dropOutdatedFooters(verdicts)
+		j.dropOutdatedFooters(verdicts, unplaced)
 	}
 	return byCommit
 }

@@ -1,6 +1,8 @@
 package plan
 
 import (
+	"fmt"
+	"maps"
 	"slices"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
@@ -10,19 +12,20 @@ import (
 
 // warnOfMissingTags names the packages for which all commits count, although the repository has tags. Those may be the
 // packages' releases in a format that tesd does not expect, and old commits would then be released again.
-func (p *planner) warnOfMissingTags() {
-	if len(p.Tags.ByName) == 0 || p.NamePackages() {
+func (ch *checker) warnOfMissingTags() {
+	if ch.changes.Work == nil || len(ch.Tags.ByName) == 0 || ch.NamePackages() {
 		return
 	}
 	var unreleased []*Base
-	for _, b := range p.List {
-		countsWhole := p.changes.Work.byPackage[b.index].countsWhole
-		if countsWhole && p.intents[b] != nil && !b.Excluded && !b.lastIsCandidate {
+	run := ch.run.byBase()
+	for _, b := range ch.List {
+		isRefused := run[b] != nil && ch.repeatsMajor(run[b])
+		if ch.countsWhole(b) && ch.asked[b] != nil && !b.Excluded && !b.lastIsCandidate && !isRefused {
 			unreleased = append(unreleased, b)
 		}
 	}
 	if unreleased != nil {
-		p.Warnings.add("found no release tag of %s, so the whole history counts. "+
+		ch.Warnings.add("found no release tag of %s, so the whole history counts. "+
 			"Under packages.%s in %s, set old-tags if the format of the tags has changed, or else tag, baseline or release",
 			phrase.List(unreleased), unreleased[0], config.FileName)
 	}
@@ -36,7 +39,7 @@ func (ch *checker) warnOfCommits() {
 		return
 	}
 	unclear := 0
-	var arguments []string
+	waiting := make(map[*Base]bool)
 	for _, c := range w.commits {
 		if c.lacksPackage && c.hasChanges() && c.imported == nil {
 			ch.warnOfNoPackage(c)
@@ -49,7 +52,7 @@ func (ch *checker) warnOfCommits() {
 			unclear++
 			for _, b := range bases {
 				if !b.neverReleased() { // see [checker.suggestFirstRelease]
-					arguments = append(arguments, b.ID+"=patch")
+					waiting[b] = true
 				}
 			}
 		}
@@ -57,11 +60,10 @@ func (ch *checker) warnOfCommits() {
 			ch.refuse("commit %.7s brings back a commit that this shallow clone lacks, so the plan may miss a breaking change. "+
 				`Run "git fetch --unshallow --tags"`, c.ID)
 		}
-		ch.warnOfCanceledBreak(c, bases)
 	}
 	advice := `no conventional title, and will not start a release; "tesd plan --explain" lists all commits. `
-	if len(ch.Releases) == 0 && arguments != nil { // otherwise they would replace what the other commits ask for
-		advice += `To release now, run "` + phrase.Tesd("publish", sortedSet(arguments)) + `" with your usual flags, or choose minor or major. `
+	if len(ch.Releases) == 0 { // otherwise arguments would replace what the other commits ask for
+		advice += adviseToRelease(ch.AdviseArguments(slices.Collect(maps.Keys(waiting))))
 	}
 	advice += `If such titles are normal here, set commits.types in ` + config.FileName + ` to {"*": patch}, or to {"*": none} if they need no release`
 	if unclear == 1 {
@@ -69,6 +71,19 @@ func (ch *checker) warnOfCommits() {
 	} else if unclear > 1 {
 		ch.Warnings.add("%d commits have %s", unclear, advice)
 	}
+}
+
+// adviseToRelease returns a sentence with a command that has the first few arguments, or "" for none.
+func adviseToRelease(arguments []string) string {
+	const limit = 3
+	if arguments == nil {
+		return ""
+	}
+	rest := ""
+	if len(arguments) > limit {
+		arguments, rest = arguments[:limit], fmt.Sprintf("Such commits also change %d more of the packages. ", len(arguments)-limit)
+	}
+	return `To release now, run "` + phrase.Tesd("publish", arguments) + `" with your usual flags, or choose higher scopes. ` + rest
 }
 
 // countsFor returns the packages for which a commit counts, except those that the settings never release.
@@ -84,6 +99,9 @@ func (ch *checker) countsFor(c *Commit) (bases []*Base) {
 // warnOfNoPackage reports a commit that counts for no package, if its author has clearly expected a release. That holds
 // for an empty "fix: ...", and for a footer Release-As. A fix to the files of CI, however, is normal.
 func (ch *checker) warnOfNoPackage(c *workCommit) {
+	if c.isEmpty && slices.ContainsFunc(c.Parsed().Changes, isBreaking) && len(ch.Releases) > 0 {
+		return // see [Work.unplacedBreaks]
+	}
 	if c.isEmpty && slices.ContainsFunc(c.Parsed().Changes, intent.Change.StartsRelease) {
 		ch.Warnings.add("commit %.7s changes no file, so it counts for no package. "+
 			`Name the package as its scope, as in "fix(%s): ..."`, c.ID, ch.List[0])
@@ -100,20 +118,4 @@ func (w *Work) describingMerge(c *Commit) *Commit {
 		merge = w.merges.mergeOf[merge]
 	}
 	return merge
-}
-
-// warnOfCanceledBreak reports a squash that lists a breaking change and its revert. Their separate
-// diffs are lost, so nothing shows whether the revert was complete.
-func (ch *checker) warnOfCanceledBreak(c *workCommit, bases []*Base) {
-	if c.Parsed().CanceledBreak == "" || c.isEmpty {
-		return
-	}
-	getsLess := func(b *Base) bool {
-		m := ch.moves[b]
-		return m == nil || m.level < intent.Major && !m.isBreaking
-	}
-	if i := slices.IndexFunc(bases, getsLess); i >= 0 {
-		ch.Warnings.add("commit %.7s squashes the breaking change %.80q with its revert, so neither counts. "+
-			`If a part of that change remains, add an empty commit such as "feat(%s)!: ..."`, c.ID, c.Parsed().CanceledBreak, bases[i])
-	}
 }

@@ -13,6 +13,9 @@ type Facts struct {
 	Workspace       *workspace.Workspace
 	ChangesetFolder workspace.ChangesetFolder
 
+	// DirsInGit has git's names for each folder of a member that it spells in another case.
+	DirsInGit map[string][]string
+
 	Ancestry Ancestry
 	Tags     TagIndex
 	Marks    []Trace

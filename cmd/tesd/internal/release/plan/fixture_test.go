@@ -41,8 +41,9 @@ type scenario struct {
 	isMerge    bool
 	isSnapshot bool
 
-	planned map[string]string // the version that a pull request has planned for a package
-	pinned  map[string]string // the version that an earlier run gave a package
+	planned  map[string]string // the version that a pull request has planned for a package
+	proposal plan.Proposal     // the open entries of the last pull request
+	pinned   map[string]string // the version that an earlier run gave a package
 
 	// These can be nil. They add what the other fields cannot describe.
 	adjust        func(*plan.Facts)
@@ -160,7 +161,7 @@ func (s scenario) plan(t *testing.T) (*plan.Plan, error) {
 func (s scenario) locate(pr *plan.Project, arguments plan.Arguments) (*plan.Bases, error) {
 	request := plan.Request{
 		Arguments: arguments, NextFree: s.nextFree, ExpectsUploads: s.uploads,
-		IsMerge: s.isMerge, IsSnapshot: s.isSnapshot, Now: time.Date(2026, 2, 10, 12, 0, 0, 0, time.UTC),
+		OpenProposal: s.proposal, IsMerge: s.isMerge, IsSnapshot: s.isSnapshot, Now: time.Date(2026, 2, 10, 12, 0, 0, 0, time.UTC),
 	}
 	if s.pinned != nil {
 		request.Pinned = make(map[*plan.Package]version.Version)

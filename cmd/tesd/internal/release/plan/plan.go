@@ -22,6 +22,7 @@ type Plan struct {
 
 	changes       Changes
 	changesets    []*changeset
+	asked         map[*Base][]intent.Intent // by the commits or the changesets, even if arguments decide
 	unpushedNotes map[*PastRelease][]changelog.Note
 	verdicts      map[*Commit][]*verdict
 	refusals      []error
@@ -139,11 +140,16 @@ func (p *planner) readIntents() error {
 	} else if err := p.readChangesets(); err != nil {
 		return err
 	}
+	p.asked = p.intents
 	if !p.NamePackages() {
 		p.addAnnounced()
 		return nil
 	}
-	ofChanges := p.intents
+	for _, s := range p.changes.Waiting {
+		for b, level := range p.levelsOf(s) {
+			p.asked[b] = append(p.asked[b], s.Intent(level))
+		}
+	}
 	p.intents = make(map[*Base][]intent.Intent)
 	for pkg, intents := range p.Arguments.intents {
 		p.intents[p.Of(pkg)] = slices.Clone(intents)
@@ -151,7 +157,7 @@ func (p *planner) readIntents() error {
 	if p.Changesets != nil {
 		return nil
 	}
-	for b, intents := range ofChanges {
+	for b, intents := range p.asked {
 		for _, i := range intents {
 			p.intents[b] = append(p.intents[b], intent.Intent{Note: i.Note, Breaking: i.Breaking})
 		}

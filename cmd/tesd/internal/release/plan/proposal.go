@@ -27,6 +27,12 @@ type Proposed struct {
 	To    string `json:"to"`
 	Scope string `json:"scope,omitempty"` // of the biggest change, unless a person has chosen To
 	Named bool   `json:"named,omitempty"` // see [Plan.isNamed]
+
+	// Relative is set if the argument for a first release was a scope, and not a version. Release
+	// 0.13.0 did not record that, so its arguments count as exact.
+	Relative bool `json:"relative,omitempty"`
+
+	Lowered bool `json:"lowered,omitempty"` // see [Plan.isLowered]
 }
 
 // ParseProposal parses [ProposalFile]. It returns nil for nil, which stands for a missing file.
@@ -64,6 +70,8 @@ func (p *Plan) Proposal() Proposal {
 	for _, r := range p.Releases {
 		b := r.Base
 		entry := Proposed{From: b.Last.String(), To: r.NewVersion, Named: p.isNamed(b)}
+		entry.Relative = entry.Named && b.Last.IsZero() && !p.hasExactArgument(r)
+		entry.Lowered = b.looksCompatible(r.New) && p.isLowered(b)
 		canBeRaised := !b.Last.IsZero() && !r.New.IsPrerelease()
 		if canBeRaised && !p.isChosenByPerson(r) {
 			entry.Scope = max(p.proposedLevel(b), r.level, intent.Patch).String()
@@ -87,6 +95,17 @@ func (bs *Bases) proposed(b *Base) Proposed {
 // that wrote the proposal.
 func (p *Plan) isNamed(b *Base) bool {
 	return p.Bases.hasArgument(b) || p.Bases.proposed(b).Named
+}
+
+// isLowered reports whether a reviewer has replaced an incompatible version that a pull request
+// proposed. Without a manifest, they edit the entry itself, and only its scope shows what it was.
+func (p *Plan) isLowered(b *Base) bool {
+	entry, isOpen := p.Bases.OpenProposal[b.ID]
+	if !isOpen || !b.raised || !b.looksCompatible(b.Declared) {
+		return false
+	}
+	level, _ := intent.ParseLevel(entry.Scope)
+	return entry.Lowered || level >= b.breakingLevel() || !sameLine(b.LastFinal(), b.Parse(entry.To))
 }
 
 // FollowsArguments reports whether arguments say what to release, in this run or in the one that

@@ -155,14 +155,6 @@ func (p *planner) takeOver(r *Release, m *move) {
 	if b.failed || !m.exact.IsZero() {
 		r.Old = orElse(b.Last, r.Old)
 	}
-	if !b.raised || b.Last.IsZero() || m.level == intent.None {
-		return
-	}
-	// A person may have raised 1.0.0 to 1.0.1, although a change asks for 1.1.0.
-	needed, err := b.Last.Increment(version.Step{Scope: p.step([]*Base{b}, m.level).Scope})
-	if err == nil && needed.Compare(r.New.Final()) > 0 {
-		p.Warnings.add("%s is released as %s, although it has a %s change", b, r.New, m.level)
-	}
 }
 
 // revertNotes returns the notes of the commits that revert a change which a release inherits. If a failed 1.1.0 has

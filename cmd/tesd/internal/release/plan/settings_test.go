@@ -14,7 +14,7 @@ func TestBaselines(t *testing.T) {
 	history := []string{"a/x|feat!: x", "a/x|fix: y"}
 	baseline := func(text string) string { return "packages:\n  a:\n    baseline: " + text }
 	checkPlans(t, []scenario{
-		{name: "none", history: history, want: "v2.0.0"},
+		{name: "none", history: history, want: "v2.0.0", refusal: "set baseline"},
 		{name: "version and commit", settings: baseline("{version: 1.0.0, commit: '1111111'}"), history: history, want: "v1.0.1"},
 		{name: "at HEAD", settings: baseline("{version: 1.0.0, commit: '2222222'}"), history: history, want: noRelease},
 		{name: "commit alone", settings: baseline("{commit: '1111111'}"), history: history, want: "v1.0.1"},

@@ -3,6 +3,7 @@ package plan
 import (
 	"cmp"
 	"fmt"
+	"slices"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/internal/text/phrase"
@@ -24,6 +25,8 @@ func (s *solver) releasedAdvice(b *Base, v version.Version, step version.Step) s
 	case v.Compare(b.Last) < 0 && isPrereleaseOf(b.Last, v.Final()): // such as alpha.0 after rc.0
 		return fmt.Sprintf("This branch also has %s, which sorts higher, and no lower pre-release can follow that. "+
 			"Use its name or one that sorts later, or release %s and merge it into this branch", b.Last, v.Final())
+	case slices.ContainsFunc(b.Past, func(r *PastRelease) bool { return r.Version.Compare(v) == 0 }):
+		return "This branch has that release. If the index lacks it, " + s.adviseOnNextVersions([]need{{member: b}})
 	case s.needsPull(b, v):
 		return pullAdvice
 	case v.IsPrerelease():

@@ -59,13 +59,11 @@ func TestScopes(t *testing.T) {
 		{
 			name:    "Release-As before a break",
 			history: sinceTags("v1.0.0", "a/x|chore: x\n\nRelease-As: 1.0.5", "a/x|feat!: y"), want: "v2.0.0",
-			warning: `ignoring "Release-As: 1.0.5", because a later commit has a breaking change`,
 		},
 		{
 			name:    "Release-As beside a branch with a break",
 			history: sinceTags("v1.0.0", "on topic", "a/x|feat!: x", "on main", "a/y|chore: y\n\nRelease-As: 1.0.5", "merge topic|Merge topic"),
 			want:    "v2.0.0",
-			warning: `ignoring "Release-As: 1.0.5", because a later commit has a breaking change`,
 		},
 		{
 			name:    "a major Release-As before a break",

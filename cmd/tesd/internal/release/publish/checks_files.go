@@ -70,8 +70,8 @@ func (d *decision) stillUploads(u uploader, r *plan.Release) bool {
 func (late *lateUpload) checkFiles() error {
 	for _, missing := range late.missing {
 		if p := late.plan.Bases.Package(missing.ID); p.Broken != nil {
-			return brokenFileError(p, "Repair it in a new commit, and publish the next version from that one, "+
-				"with an argument such as "+phrase.ShellQuote(p.ID+"=patch")+".")
+			return brokenFileError(p, "Repair it in a new commit, and publish the next version from that one. Ask for it with a changeset, "+
+				"or with an empty commit such as "+phrase.ShellQuote("fix("+p.ID+"): repair the release")+".")
 		}
 	}
 	return nil

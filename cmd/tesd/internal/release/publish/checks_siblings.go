@@ -1,6 +1,7 @@
 package publish
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -23,6 +24,7 @@ func checkSiblings(ctx context.Context, repo *git.Repo, d *decision) error {
 		return nil
 	}
 	var tooOld, broken strings.Builder
+	var siblings []*plan.Base
 	for _, r := range d.Releases {
 		required := d.EarlierSiblings(r)
 		if !mayLackCode(ctx, repo, required) {
@@ -43,13 +45,15 @@ func checkSiblings(ctx context.Context, repo *git.Repo, d *decision) error {
 		fmt.Fprintf(&tooOld, "%s compiles in go.work, but not with the siblings that it requires:\n%s", r, output)
 		for sibling, v := range required {
 			fmt.Fprintf(&tooOld, "  it requires %s %s\n", sibling.ModulePath(), v)
+			siblings = append(siblings, d.Bases.Of(sibling))
 		}
 	}
 	var errs []error
 	if tooOld.Len() > 0 {
-		errs = append(errs, plan.Conflictf(`%sRelease the sibling first, with an argument of the form SIBLING=minor. `+
+		argument := cmp.Or(strings.Join(d.AdviseArguments(siblings), " or "), "SIBLING=VERSION")
+		errs = append(errs, plan.Conflictf(`%sRelease the sibling first, with an argument such as %s. `+
 			`Then run "go get" for its new version in the module that needs it, and commit the result.`+"\n"+
-			`If the module requires the sibling's last release, "go-requirements: move" in %s lets one run release both.`, &tooOld, config.FileName))
+			`If the module requires the sibling's last release, "go-requirements: move" in %s lets one run release both.`, &tooOld, argument, config.FileName))
 	}
 	if broken.Len() > 0 {
 		errs = append(errs, plan.Conflictf("%sRepair the code, or give this job what it lacks, such as a C library.\n"+

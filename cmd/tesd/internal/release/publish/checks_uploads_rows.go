@@ -114,8 +114,11 @@ func (c *uploadChecker) checkLatest(ctx context.Context, noAnswer upload.NoAnswe
 	var all []plan.Latest
 	for i, r := range c.plan.Releases {
 		for _, a := range c.batch.Packages[i].Artifacts {
+			// A proposal needs the answer too, because its merge takes the written version as stated.
+			offer, isAnswered := offers[a.Key()]
 			all = append(all, plan.Latest{
-				Release: r, Version: offers[a.Key()].Latest, HasDistTags: isNPM(a), HasOwnTag: c.batch.HasOwnTag(ctx, a),
+				Release: r, Version: offer.Latest, HasDistTags: isNPM(a), HasOwnTag: c.batch.HasOwnTag(ctx, a),
+				IsUnknown: !isAnswered && err == nil && !c.isLoggedOut,
 			})
 		}
 	}

@@ -46,9 +46,10 @@ func TestFollowingAdvice(t *testing.T) {
 		want    string
 	}{
 		"no version": {
-			files:  files{"package.json": members, "a/package.json": a, "b/package.json": `{"name": "b"}`},
-			advice: "to release it by tags",
-			want:   "a 1.0.0\nb 0.0.0, tags",
+			files:   files{"package.json": members, "a/package.json": a, "b/package.json": `{"name": "b"}`},
+			advice:  `add "version": "0.0.0"`,
+			rewrite: files{"b/package.json": `{"name": "b", "version": "0.0.0"}`},
+			want:    "a 1.0.0\nb 0.0.0",
 		},
 		"duplicated name": {
 			files:  files{"package.json": members, "a/package.json": `{"name": "a", "version": "0.1.0"}`, "b/package.json": a},

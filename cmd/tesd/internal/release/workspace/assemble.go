@@ -74,6 +74,8 @@ func (l *loader) releasable(m *member, schemeName string) bool {
 		l.leaveOut(m, "the package has no name, so it is left out")
 	case m.version == "" && m.private:
 		l.leaveOut(m, "%s has no version, so it is left out", m.name)
+	case m.version == "" && m.ecosystem == (npm{}): // its dependents cannot be packed without one
+		l.warnOfOmission(m, `%s has no version, so it is left out; to release it, add "version": "0.0.0"`, m.name)
 	case m.version == "":
 		l.warnOfOmission(m, "%s has no version, so it is left out; to release it by tags, add to tesd.yaml: packages: {%[1]q: {dir: %s}}", m.name, m.dir)
 	case m.isExample() && m.id == "" && !l.wanted[m.dir]:

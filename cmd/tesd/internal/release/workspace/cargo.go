@@ -157,6 +157,7 @@ func (cargo) require(m *member, v, root *manifest.Value, d *Dependency) {
 		}
 	}
 	d.syntax, d.name = ranges.Cargo, cmp.Or(v.Str("package"), v.Key.Text)
+	d.key = v.Key.Text
 	d.at = cmp.Or(v.Get("version"), v).Span
 	d.Range = d.at.Text
 	source := cmp.Or(v.Str("git"), v.Str("registry"), "crates-io")

@@ -23,6 +23,9 @@ type Need struct {
 	HasHook  bool   // a script of npm runs before the packing, and may remove the dependency
 }
 
+// LacksVersion reports whether only a missing version keeps the member from being released.
+func (n Need) LacksVersion() bool { return n.to.pkg == nil && !n.to.private && n.to.version == "" }
+
 // Packed has the ranges that the archive of an npm package has for what its users download, by
 // name.
 type Packed map[string][]string

@@ -261,36 +261,6 @@ func (l Log) unreleasedPart() (start, end int) {
 	return end, end
 }
 
-var (
-	breakingTitle = lazyregexp.New(`(?i)^\W*(breaking|(backwards?.)?incompatible)\b`)
-	denial        = lazyregexp.New(`(?i)^\W*(none|nothing|n/a|no( breaking changes)?)\W*$`)
-)
-
-// UnreleasedBreak returns a heading below "Unreleased" that announces breaking changes, or "". A
-// heading without notes does not count, nor one with a note such as "None".
-func (l Log) UnreleasedBreak() string {
-	start, end := l.unreleasedPart()
-	var inner []heading
-	for h := range l.headings() {
-		if h.end > end {
-			break
-		}
-		if h.start >= start {
-			inner = append(inner, h)
-		}
-	}
-	for _, h := range slices.Backward(inner) {
-		notes := slices.DeleteFunc(noteLines(l.text[h.end:end]), denial.MatchString)
-		if len(notes) > 0 && breakingTitle.MatchString(h.words()) {
-			return h.title
-		}
-		if len(notes) == 0 || h.level == inner[0].level { // otherwise its notes are those of the heading above too
-			end = h.start
-		}
-	}
-	return ""
-}
-
 // Announced returns the versions above last that already have notes under an undated heading, such
 // as "## 1.3.0 (unreleased)". These can raise the next version, so only a list counts as notes: a
 // paragraph may just say "In development".

@@ -82,8 +82,9 @@ var (
 		`(?i:breaking(?:[ _-]changes?)?)[\s*_]*:|B(?i:reaking(?:[ _-]changes?)?)[\s*_]*$)`)
 
 	// noBreaking matches what people fill into a template if nothing breaks, also after its label.
-	noBreaking = lazyregexp.New(`(?i)^\W*(?:breaking(?:[ _-]changes?)?\W*)?(?:x\] +)?` +
-		`(?:(?:none|nothing|n/?a|not applicable)\b|no(?:[,.]|\W*$| changes?\b)|(?:there (?:are|is) )?no (?:\w+ )?breaking)`)
+	noBreaking = lazyregexp.New(`(?i)^[\W_]*(?:breaking(?:[ _-]changes?)?[\W_]*)?(?:x\] +)?` +
+		`(?:(?:none|nothing|n/?a|not applicable)(?:\b|_+(?:\W|$))|no(?:[,.]|[\W_]*$| changes?\b)|(?:there (?:are|is) )?no (?:\w+ )?breaking)`)
+	bareLabel   = lazyregexp.New(`(?i)^\W*breaking(?:[ _-]changes?)?:\s*$`)
 	untickedBox = lazyregexp.New(`^\W*\[ \]`)
 )
 
@@ -343,13 +344,13 @@ func (b *bodyParser) addReverts(text string) {
 
 // noteSuspect records the first line that announces a breaking change but does not mark one, such
 // as "## Breaking changes". It ignores what a pull request template leaves behind: a line that
-// "None" or the like follows, and a heading without text.
+// "None" or the like follows, and a heading or a label without text. An empty bullet is no text.
 func (m *message) noteSuspect(text string, below []line) {
 	if m.suspect != "" || !suspectLine.MatchString(text) || noBreaking.MatchString(text) {
 		return
 	}
 	isText := func(l line) bool {
-		return l.place != inComment && strings.TrimSpace(l.text) != "" && !untickedBox.MatchString(l.text)
+		return l.place != inComment && strings.Trim(l.text, " \t-*+_.…") != "" && !untickedBox.MatchString(l.text)
 	}
 	next := ""
 	if i := slices.IndexFunc(below, isText); i >= 0 && !trailer.MatchString(below[i].text) {
@@ -358,7 +359,8 @@ func (m *message) noteSuspect(text string, below []line) {
 	isHeading := func(text string) bool {
 		return strings.HasPrefix(text, "#") || strings.HasPrefix(text, "**") && strings.HasSuffix(strings.TrimRight(text, ": "), "**")
 	}
-	isEmptySection := isHeading(text) && (next == "" || isHeading(next))
+	isLabel := below != nil && bareLabel.MatchString(text)
+	isEmptySection := (isHeading(text) || isLabel) && (next == "" || isHeading(next))
 	if !isEmptySection && !noBreaking.MatchString(next) {
 		m.suspect = strings.TrimSpace(text)
 	}

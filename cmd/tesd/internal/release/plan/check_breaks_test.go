@@ -1,0 +1,214 @@
+package plan_test
+
+import (
+	"testing"
+
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
+)
+
+// TestBreakBelowRaisedVersion checks that a version which somebody has raised by hand does not
+// overrule a marked break, and that each way to state the version does.
+func TestBreakBelowRaisedVersion(t *testing.T) {
+	raised := []string{"a 1.0.1"}
+	breaking := sinceTags("v1.0.0", "a/x|feat!: x")
+	major := map[string]string{".changeset/x.md": "---\na: major\n---\nx"}
+	checkPlans(t, []scenario{
+		{name: "commit", packages: raised, history: breaking, want: "v1.0.1", refusal: "raise a to 2.0.0 in the files that have 1.0.1"},
+		{name: "changeset", packages: raised, history: sinceTags("v1.0.0"), files: major, want: "v1.0.1", refusal: "lower the scope in .changeset/x.md"},
+		{name: "below 1.0", packages: []string{"a 0.3.1"}, history: sinceTags("v0.3.0", "a/x|feat!: x"), want: "v0.3.1", refusal: "raise a to 0.4.0"},
+		{
+			name: "another member of the group", settings: "groups: [[a, b]]", packages: []string{"a 1.0.1", "b 1.0.0"},
+			history: sinceTags("a@1.0.0 b@1.0.0", "b/x|feat!: x"), want: "a@1.0.1 b@1.0.1", refusal: "b@1.0.1 looks compatible",
+		},
+		{
+			name: "footer with another version", packages: raised, history: sinceTags("v1.0.0", "a/x|feat!: x\n\nRelease-As: 2.0.0"),
+			want: "v1.0.1", refusal: "a@1.0.1 looks compatible",
+		},
+		{
+			name: "after the proposal of a raised version", packages: raised, history: breaking,
+			proposal: plan.Proposal{"a": {From: "1.0.0", To: "1.0.1"}}, want: "v1.0.1", refusal: "a@1.0.1 looks compatible",
+		},
+
+		{name: "raised far enough", packages: []string{"a 2.0.0"}, history: breaking, want: "v2.0.0"},
+		{name: "feature below 1.0", packages: []string{"a 0.3.1"}, history: sinceTags("v0.3.0", "a/x|feat: x"), want: "v0.3.1"},
+		{name: "settings give a break no major", settings: "commits: {types: {breaking: minor}}", packages: raised, history: breaking, want: "v1.0.1"},
+		{name: "footer", packages: raised, history: sinceTags("v1.0.0", "a/x|feat!: x", "|chore(a): y\n\nRelease-As: 1.0.1"), want: "v1.0.1"},
+		{name: "argument", packages: raised, history: breaking, args: []string{"1.0.1"}, want: "v1.0.1"},
+		{
+			name: "lowered by a reviewer", packages: raised, history: breaking,
+			proposal: plan.Proposal{"a": {From: "1.0.0", To: "2.0.0", Scope: "major"}}, want: "v1.0.1",
+		},
+		{
+			name: "lowered, and proposed again", packages: raised, history: breaking,
+			proposal: plan.Proposal{"a": {From: "1.0.0", To: "1.0.1", Lowered: true}}, want: "v1.0.1",
+		},
+	})
+}
+
+// TestDoubtfulBreaksInCommits checks that a commit which may break a package stops its compatible
+// version until a later commit says which is meant.
+func TestDoubtfulBreaksInCommits(t *testing.T) {
+	const (
+		squash  = "a/x|fix: all\n\n* feat!: x\n\n* Revert \"feat!: x\""
+		fix     = "a/x b/x|fix: x"
+		empty   = "|feat!: y"
+		patches = "a@1.0.1 b@1.0.1"
+	)
+	two := []string{"a 1.0.0", "b 1.0.0"}
+	after := func(steps ...string) []string { return sinceTags("a@1.0.0 b@1.0.0", steps...) }
+	// A branch picks a reapplication that main undoes again before the merge.
+	picked := []string{
+		"a/x|feat!: x", "revert 2", "on side", "on main", "revert 3", "revert 4", "tag v1.0.1", "revert 5", "revert 6",
+		"a/x|fix: y", "on side", "pick 6", "on main", "merge side",
+	}
+	checkPlans(t, []scenario{
+		{name: "squashed with its revert", history: sinceTags("v1.0.0", squash), want: "v1.0.1", refusal: `squashes the breaking change "feat!: x"`},
+		{name: "squash is denied", history: sinceTags("v1.0.0", squash, "|chore(a): y\n\nRelease-As: 1.0.1"), want: "v1.0.1"},
+		{
+			name: "picked revert", packages: []string{"a 1.0.1"}, history: append([]string{"a/x|chore: start", "tag v1.0.0"}, picked...),
+			want: "v1.0.2", refusal: "may bring back a breaking change",
+		},
+
+		{name: "empty commit", packages: two, history: after(fix, empty), want: patches, refusal: "b@1.0.1 looks compatible, but the empty commit"},
+		{name: "answered for one package", packages: two, history: after(fix, empty, "|feat(a)!: y"), want: "a@2.0.0 b@1.0.1"},
+		{name: "an earlier break is no answer", packages: two, history: after("a/x|feat!: z", fix, empty), want: "a@2.0.0 b@1.0.1", refusal: "b@1.0.1 looks"},
+		{name: "an earlier footer is no answer", packages: two, history: after(fix+"\n\nRelease-As: 1.0.5", empty), want: patches, refusal: "a@1.0.1 looks"},
+		{name: "denied for all", packages: two, history: after(fix, empty, "|chore(a,b): y\n\nRelease-As: 1.0.1"), want: patches},
+	})
+}
+
+// TestArgumentVouchesOnlyForItsPackage checks that a dependent which follows an argument does not
+// release its own break as a patch.
+func TestArgumentVouchesOnlyForItsPackage(t *testing.T) {
+	packages := []string{"a 1.0.0", "b 1.0.0 needs:a:^1.0.0"}
+	history := sinceTags("a@1.0.0 b@1.0.0", "b/x|feat!: x")
+	checkPlans(t, []scenario{
+		{name: "not named", packages: packages, history: history, args: []string{"a=major"}, want: "a@2.0.0 b@1.0.1", refusal: "add the argument b=major"},
+		{name: "named", packages: packages, history: history, args: []string{"a=major", "b=patch"}, want: "a@2.0.0 b@1.0.1"},
+	})
+}
+
+// TestUnreadChangesets checks that a break in a file which is not read stops a patch, unless the
+// file is plainly meant not to count.
+func TestUnreadChangesets(t *testing.T) {
+	unread := func(name, scope, refusal, warning string) scenario {
+		return scenario{
+			name: name + " " + scope, history: sinceTags("v1.0.0"), files: map[string]string{".changeset/x.md": "---\na: patch\n---\nx"},
+			adjustChanges: func(_ *plan.Bases, c *plan.Changes) {
+				c.Unread = append(c.Unread, intent.ParseChangeset(name, []byte("---\na: "+scope+"\n---\ny")))
+			},
+			want: "v1.0.1", refusal: refusal, warning: warning,
+		}
+	}
+	const refusal, warning = "asks for an incompatible version, and is not read", "looks like a changeset"
+	checkPlans(t, []scenario{
+		unread(".changeset/api/y.md", "major", refusal, ""),
+		unread(".changeset/y.mdx", "major", refusal, ""),
+		unread("a/.changeset/y.md", "major", refusal, ""),
+		unread(".changeset/api/y.md", "minor", "", warning),
+		unread(".changeset/.y.md", "major", "", warning),
+		unread(".changeset/.later/y.md", "major", "", warning),
+		unread(".changeset/README.md", "major", "", warning),
+	})
+}
+
+// TestAdvisedArguments checks that advice names only arguments that lift no check.
+func TestAdvisedArguments(t *testing.T) {
+	const plain, announced = "Tidy up", "Tidy up\n\nBreaking change: x"
+	two := []string{"a 1.0.0", "b 1.0.0"}
+	both := func(steps ...string) []string { return sinceTags("a@1.0.0 b@1.0.0", steps...) }
+	checkPlans(t, []scenario{
+		{name: "break", history: sinceTags("v1.0.0", "a/x|"+announced), warning: `"tesd publish a=major"`},
+		{name: "break below 1.0", packages: []string{"a 0.3.0"}, history: sinceTags("v0.3.0", "a/x|"+announced), warning: `"tesd publish a=minor"`},
+		{
+			name: "break in the group", settings: "groups: [[a, b]]", packages: two, history: both("a/x|"+plain, "b/x|chore: x\n\nBreaking: y"),
+			warning: `"tesd publish a=major"`,
+		},
+		{
+			name: "dependent of a break", packages: []string{"a 1.0.0", "b 1.0.0 peer:a:^1.0.0"}, history: both("a/x|"+announced, "b/x|"+plain),
+			warning: `"tesd publish a=major"`,
+		},
+		{
+			name: "pre-release", packages: []string{"a 1.0.0", "b 1.0.0-alpha.3"}, history: sinceTags("a@1.0.0 b@1.0.0-alpha.3", "a/x b/x|"+plain),
+			warning: `"tesd publish a=patch"`,
+		},
+		{name: "break on a maintenance branch", branch: "1.x", history: sinceTags("v1.0.0", "a/x|"+announced), warning: "lists all commits. If such titles"},
+		{
+			name: "many packages", packages: []string{"a 1.0.0", "b 1.0.0", "c 1.0.0", "d 1.0.0", "e 1.0.0"},
+			history: sinceTags("a@1.0.0 b@1.0.0 c@1.0.0 d@1.0.0 e@1.0.0", "a/x b/x c/x d/x e/x|"+plain),
+			warning: `"tesd publish a=patch b=patch c=patch" with your usual flags, or choose higher scopes. Such commits also change 2 more`,
+		},
+		{
+			name: "no patch of a break for an older line", branch: "1.x", history: sinceTags("v1.0.0", "a/x|feat!: x"),
+			want: "v2.0.0", refusal: "For a patch, first revert what breaks the users of a",
+		},
+		{name: "own tag", history: sinceTags("v1.0.0"), args: []string{"1.0.0"}, err: "This branch has that release. If the index lacks it, run your command with the arguments a=patch"},
+		{name: "own tag below a feature", history: sinceTags("v1.0.0", "a/x|feat: x"), args: []string{"1.0.0"}, err: "with the arguments a=minor"},
+	})
+}
+
+// TestMajorOfWholeHistory checks that a package without a known release gets no major version from
+// a commit that its manifest may already account for.
+func TestMajorOfWholeHistory(t *testing.T) {
+	breaking := []string{"a/x|feat!: x"}
+	checkPlans(t, []scenario{
+		{name: "break", history: breaking, want: "v2.0.0", refusal: "git tag v1.0.0 COMMIT"},
+		{name: "tagged", history: []string{"a/x|feat!: x", "tag v1.0.0", "a/x|fix: y"}, want: "v1.0.1"},
+		{name: "stated", history: []string{"a/x|feat!: x", "|chore(a): first release\n\nRelease-As: 1.0.0"}, want: "v1.0.0"},
+		{name: "argument", history: breaking, args: []string{"major"}, want: "v2.0.0"},
+		{name: "feature", history: []string{"a/x|feat: x"}, want: "v1.1.0"},
+		{name: "below 1.0", packages: []string{"a 0.3.0"}, history: breaking, want: "v0.4.0"},
+	})
+}
+
+// TestFirstVersionWithoutAnswer checks that a package starts from 0.0.0 only if its index has
+// answered, or somebody has stated the version.
+func TestFirstVersionWithoutAnswer(t *testing.T) {
+	for name, c := range map[string]struct {
+		declared string
+		args     []string
+		want     string
+	}{
+		"counted":      {declared: "0.0.0", want: "with the arguments a=0.1.0"},
+		"scope":        {declared: "0.0.0", args: []string{"minor"}, want: "the index gives no answer"},
+		"stated":       {declared: "0.0.0", args: []string{"0.1.0"}},
+		"real version": {declared: "1.0.0"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := mustPlan(t, scenario{packages: []string{"a " + c.declared}, history: []string{"a/x|feat: x"}, args: c.args})
+
+			err := p.CheckLatest([]plan.Latest{{Release: p.Releases[0], IsUnknown: true}})
+
+			checkRefusal(t, err, c.want)
+		})
+	}
+}
+
+// TestProposedFirstVersion checks that only an exact argument lets the merge of a first release stay
+// below the latest version of a namesake.
+func TestProposedFirstVersion(t *testing.T) {
+	for argument, want := range map[string]string{"minor": "would ignore a@3.2.0", "1.1.0": ""} {
+		t.Run(argument, func(t *testing.T) {
+			proposal := mustPlan(t, scenario{args: []string{argument}}).Proposal()
+			merge := mustPlan(t, scenario{packages: []string{"a 1.1.0"}, planned: map[string]string{"a": "1.1.0"}, proposal: proposal})
+
+			err := merge.CheckLatest([]plan.Latest{{Release: merge.Releases[0], Version: "3.2.0"}})
+
+			checkRefusal(t, err, want)
+		})
+	}
+}
+
+// TestFolderInAnotherCase checks that commits count for a package whose folder git spells in another case.
+func TestFolderInAnotherCase(t *testing.T) {
+	inGit := func(f *plan.Facts) { f.DirsInGit = map[string][]string{"a": {"A"}} }
+	history := sinceTags("v1.0.0", "A/x|feat!: x")
+	checkPlans(t, []scenario{
+		{name: "commit", history: history, adjust: inGit, want: "v2.0.0"},
+		{
+			name: "tag with the folder", settings: `tag: "a/v{version}"`, history: sinceTags("a/v1.0.0", "A/x|fix: x"), adjust: inGit,
+			want: "a/v1.0.1", refusal: "git knows the folder a as A",
+		},
+	})
+}
