@@ -68,6 +68,7 @@ func (t tools) unreserved(p *plan.Plan) commands {
 // prepare returns the function that runs the setting "prepare".
 func (c commands) prepare(ctx context.Context) checkout.Prepare {
 	return func(script string, env []string) error {
+		defer c.checkout.Progress.Start("running prepare")()
 		if err := c.runner.RunScript(ctx, c.checkout.Root, script, Job{Reserved: c.reserved, Env: env}); err != nil {
 			return inStep("prepare", "", fmt.Errorf("prepare of tesd.yaml failed: %w", err))
 		}
@@ -106,6 +107,7 @@ func (c commands) build(ctx context.Context) error {
 	if c.buildScript == "" {
 		return nil
 	}
+	defer c.checkout.Progress.Start("building")()
 	err := c.runner.RunScript(ctx, c.checkout.Root, c.buildScript, Job{Reserved: c.reserved, Env: checkout.ScriptEnv(c.plan)})
 	if err == nil {
 		return nil

@@ -34,14 +34,18 @@ func (b *Batch) Offers(ctx context.Context, wanted []workspace.Artifact, noAnswe
 			known = append(known, a)
 		}
 	}
+	end := b.Progress.Step("looking up", 0).Start(listPackages(known))
 	b.askTogether(ctx, known)
+	end()
 	var mu sync.Mutex
 	offers := make(map[string]workspace.Offer)
 	failures := make([]error, len(wanted))
 	var g errgroup.Group
 	g.SetLimit(b.jobs)
+	step := b.Progress.Step("looking up", len(wanted))
 	for i, a := range wanted {
 		g.Go(func() error {
+			defer step.Start(a.Name)()
 			offer, err := b.offer(ctx, a)
 			mu.Lock()
 			defer mu.Unlock()

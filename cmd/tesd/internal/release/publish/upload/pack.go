@@ -111,7 +111,7 @@ func (b *Batch) Pack(ctx context.Context, o PackOptions) ([]Archive, error) {
 		}
 	}
 	// The groups come last, because a hook of another package may write their files.
-	errs := []error{b.Each(ctx, func(p *Package) error { return packUngrouped(ctx, p, o) })}
+	errs := []error{b.Each(ctx, "packing", func(p *Package) error { return packUngrouped(ctx, p, o) })}
 	for _, members := range b.groups() {
 		errs = append(errs, b.packGroup(ctx, members, o))
 	}
@@ -170,10 +170,18 @@ func (b *Batch) packGroup(ctx context.Context, members []*artifact, o PackOption
 		return err
 	}
 	defer os.RemoveAll(dir)
+	step := b.Progress.Step("packing", len(members))
+	var ends []func()
+	for _, a := range members {
+		ends = append(ends, step.Start(a.pkg.ID))
+	}
 	if first := members[0]; len(members) == 1 {
 		err = first.pack(ctx, first, o.forPackage(first.pkg))
 	} else {
 		err = first.manager.(groupPacker).packGroup(ctx, members, dir, o.forPackage(nil))
+	}
+	for _, end := range ends {
+		end()
 	}
 	if errors.Is(err, errPackApart) {
 		return b.packApart(ctx, members, o)
@@ -205,8 +213,10 @@ func (b *Batch) packApart(ctx context.Context, members []*artifact, o PackOption
 	errs := make([]error, len(members))
 	var g errgroup.Group
 	g.SetLimit(b.jobs)
+	step := b.Progress.Step("packing", len(members))
 	for i, a := range members {
 		g.Go(func() error {
+			defer step.Start(a.pkg.ID)()
 			errs[i] = a.packAlone(ctx, o.forPackage(a.pkg))
 			return nil
 		})

@@ -163,7 +163,7 @@ func (b *batch) pack() (err error) {
 func (b *batch) upload(o upload.Options) error {
 	o.Run = b.run
 	o.Uncommitted = true
-	return b.Each(b.t.Context(), func(p *upload.Package) error {
+	return b.Each(b.t.Context(), "uploading", func(p *upload.Package) error {
 		return errors.Join(b.Upload(b.t.Context(), p, o), b.Finish(b.t.Context(), p))
 	})
 }
