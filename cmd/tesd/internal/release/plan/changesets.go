@@ -71,7 +71,7 @@ func (pr *Project) checkChangesets(sets []*intent.Changeset, isRerun bool) error
 			}
 		}
 		for _, line := range s.Strays {
-			if !isRerun && !s.IsAllText() && pr.byName(line.Package) != nil { // "display: none" is prose
+			if !isRerun && pr.byName(line.Package) != nil { // "display: none" is prose
 				errs = append(errs, fmt.Errorf("%s:%d: this entry for %s is below the front matter. "+
 					"Move it between the first two lines of ---, or put it into a block of code", s.Path, line.Number, line.Package))
 			}

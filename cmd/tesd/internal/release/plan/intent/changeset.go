@@ -106,7 +106,7 @@ func (s *Changeset) Intent(level Level) Intent {
 // ChangesetOf is the inverse of [Changeset.Intent]: it returns the text of a changeset that gives a package a note.
 func ChangesetOf(name string, n changelog.Note) string {
 	level := Level(max(0, slices.Index(changesetHeadings(), n.Heading)))
-	return fmt.Sprintf("---\n%q: %s\n---\n\n%s\n", name, level, n.Text)
+	return FormatChangeset([]ChangesetLine{{Package: name, Level: level}}, n.Text)
 }
 
 // MayBeChangeset reports whether a file in the .changeset folder has the name of a changeset.
@@ -150,6 +150,9 @@ func ParseChangeset(name string, content []byte) *Changeset {
 	end := start + length
 	s.Summary = redact.URLs(strings.TrimSpace(changelog.Printable(strings.Join(lines[end+1:], "\n"))))
 	s.readFrontMatter(strings.Join(lines[start:end], "\n"), start)
+	if slices.Contains(lines[start:end], onlyTextComment) {
+		return s
+	}
 	for i, l := range splitBody(strings.Join(lines[end:], "\n")) {
 		if found := levelLine.FindStringSubmatch(l.text); found != nil && l.place == inProse {
 			s.Strays = append(s.Strays, ChangesetLine{Package: strings.Trim(found[1], `"'`), Number: end + i + 1})

@@ -9,11 +9,6 @@ import (
 // entries. A summary such as "ui: minor" would otherwise be refused as one.
 const onlyTextComment = "# All of the summary is text."
 
-// IsAllText reports whether the file says that its [Changeset.Strays] are meant as text.
-func (s *Changeset) IsAllText() bool {
-	return strings.Contains(normalize(string(s.Content)), "\n"+onlyTextComment+"\n")
-}
-
 // FormatChangeset returns the text of a changeset that [ParseChangeset] reads back. Every name is
 // quoted, because YAML would misread @acme/ui, null or 1.0.
 func FormatChangeset(lines []ChangesetLine, summary string) string {
@@ -22,7 +17,7 @@ func FormatChangeset(lines []ChangesetLine, summary string) string {
 		front += fmt.Sprintf("%q: %s\n", line.Package, line.Level)
 	}
 	rest := "---\n"
-	if summary != "" {
+	if summary != "" || len(lines) > 0 {
 		rest += "\n" + strings.ReplaceAll(summary, "\r\n", "\n") + "\n"
 	}
 	if ParseChangeset("new.md", []byte(front+rest)).Strays != nil {

@@ -21,8 +21,8 @@ func TestFormatChangeset(t *testing.T) {
 			if s.Errors != nil || len(s.Lines) != 1 || s.Lines[0].Package != c.pkg || s.Lines[0].Level != Minor || s.Summary != c.summary {
 				t.Errorf("the file\n%s\nis read as %v with the summary %q and the errors %v", text, s.Lines, s.Summary, s.Errors)
 			}
-			if s.IsAllText() != (s.Strays != nil) {
-				t.Errorf("the file\n%s\nshould have the comment exactly if its summary looks like an entry", text)
+			if s.Strays != nil {
+				t.Errorf("the summary of the file\n%s\nis taken for the misplaced entries %v", text, s.Strays)
 			}
 		})
 	}
