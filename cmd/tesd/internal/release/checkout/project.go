@@ -114,7 +114,7 @@ func (c *Checkout) readFacts(ctx context.Context, registry Registry) (*plan.Fact
 	if err := g.Wait(); err != nil {
 		return nil, err
 	}
-	c.warnOfOtherCase(s.Workspace, tracked)
+	s.DirsInGit = c.findOtherCase(s.Workspace, tracked)
 	return s, c.readModules(ctx, s)
 }
 

@@ -9,10 +9,11 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 )
 
-// warnOfOtherCase reports the members whose folder git spells in another case. On macOS and
-// Windows, git does not notice that p/Button was renamed to p/button. Its commits keep the old
-// name, and so they do not count for the package that tesd finds on disk.
-func (c *Checkout) warnOfOtherCase(w *workspace.Workspace, tracked []string) {
+// findOtherCase returns [plan.Facts.DirsInGit]. On macOS and Windows, git does not notice that
+// p/Button was renamed to p/button. Its commits keep the old name, and they must still count for the
+// package that tesd finds on disk.
+func (c *Checkout) findOtherCase(w *workspace.Workspace, tracked []string) map[string][]string {
+	names := make(map[string][]string)
 	members := make(map[string]string) // their folders, by the name in lower case
 	for _, dir := range w.MemberDirs() {
 		members[strings.ToLower(dir)] = dir
@@ -23,11 +24,11 @@ func (c *Checkout) warnOfOtherCase(w *workspace.Workspace, tracked []string) {
 			seen[inGit] = true
 			dir := members[strings.ToLower(inGit)]
 			if dir != "" && dir != inGit && !c.isAnotherFolder(inGit, dir) {
-				c.Warnf("git knows the folder %s as %s, so the plan may miss its changes. "+
-					"Give the folder the name that git has", dir, inGit)
+				names[dir] = append(names[dir], inGit)
 			}
 		}
 	}
+	return names
 }
 
 // isAnotherFolder reports whether name exists beside the folder dir, as it can where case matters.
