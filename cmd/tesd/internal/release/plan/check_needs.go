@@ -27,6 +27,14 @@ type Evidence struct {
 	// Packed has the requirements in the archives of npm packages, by the ID of the package.
 	Packed map[string]workspace.Packed
 
+	// AwaitsArchives is set before the build, if the check is repeated with Packed.
+	AwaitsArchives bool
+
+	// Dependents is set for the check of the members that no package manager of this run asks
+	// about. It has the offers of the released packages. Only a command of the user's own may have
+	// a login, so an index that lacks a member is believed only if it lists the dependent.
+	Dependents map[string]workspace.Offer
+
 	// TrustsKnown lets a known release count even if the index does not show it, as it may not to
 	// a job that has no login.
 	TrustsKnown bool
@@ -94,7 +102,7 @@ const (
 	isUnlisted          // the index has no version in the range
 	isAwaited           // the index lacks a known release that is in the range
 	isNotUploaded       // the member has "upload: false", and no index is known to have it
-	isStrangers         // the member has no known release, and the index names another repository
+	isStrangers         // the member has no known release, and the index does not name this repository
 	isPrerelease        // only a pre-release is in the range
 )
 

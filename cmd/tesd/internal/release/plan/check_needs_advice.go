@@ -78,6 +78,8 @@ func (p *Plan) adviseOn(n need) string {
 	case n.cause == isNotUploaded:
 		return fmt.Sprintf("If another job uploads %s, release it alone first, and wait for that job. "+
 			"Otherwise, if everybody who uses %s may see it, remove that setting, and release it.", on, n.dependent)
+	case n.cause == isStrangers && !on.Last.IsZero(): // it was private at its last tag
+		return fmt.Sprintf("If the %s in the index is somebody else's, rename yours. If it is yours, %s.", on, p.adviseOnNextVersions([]need{n}))
 	case n.cause == isStrangers:
 		return fmt.Sprintf("If the %s in the index is somebody else's, rename yours. If it is yours, tag that release, or set a baseline in %s.", on, config.FileName)
 	case n.cause == isAwaited:

@@ -108,12 +108,13 @@ func (f needFinder) judge(needs []need) (unmet []need, err error) {
 		offer, hasOffer := offers[n.Artifact.Key()]
 		isOnlyInIndex := hasOffer && !offer.IsAbsent() && known[n.member] == nil
 		switch {
+		case f.Dependents != nil && (!hasOffer || offer.IsAbsent() && !f.listsDependent(n, offer.Index)):
 		case n.IsPrivate:
 			n.cause = isPrivate
 		case f.lacksProofOfUpload(n, offer, hasOffer):
 			n.cause = isNotUploaded
 		case n.awaitsOtherJob:
-		case isOnlyInIndex && !f.IsRerun && !offer.IsFromRepositoryOf(n.Artifact):
+		case isOnlyInIndex && !f.IsRerun && !offer.IsFromRepositoryOf(n.Artifact) && !f.predatesReleases(n, nil):
 			n.cause = isStrangers
 		case hasOffer && !(f.TrustsKnown && f.lastMeeting(n, known[n.member]) != ""):
 			n.cause, n.version = f.judgeByIndex(n, offer, known[n.member])
@@ -121,11 +122,19 @@ func (f needFinder) judge(needs []need) (unmet []need, err error) {
 			n.cause, n.version = f.judgeByReleases(n, known[n.member])
 		}
 		if n.cause != isMet {
-			n.mayBeMet = f.awaitsEvidence(n)
+			// The build may correct a range, but it cannot add a member to the index.
+			lacksOnlyRange := (n.cause == isUnlisted || n.cause == isPrerelease) && !offer.IsAbsent()
+			n.mayBeMet = f.awaitsEvidence(n) || f.AwaitsArchives && n.HasHook && lacksOnlyRange
 			unmet = append(unmet, n)
 		}
 	}
 	return unmet, nil
+}
+
+// listsDependent reports whether an index has shown this job the package that has a need.
+func (f needFinder) listsDependent(n need, index string) bool {
+	offer := f.Dependents[workspace.Artifact{Ecosystem: n.Artifact.Ecosystem, Name: n.dependent.Name}.Key()]
+	return !offer.IsAbsent() && offer.Index == index
 }
 
 // lacksProofOfUpload reports whether a member has "upload: false", and no index is known to have
@@ -260,7 +269,12 @@ func (f needFinder) askIndexes(needs []need) map[string]workspace.Offer {
 	var artifacts []workspace.Artifact
 	for _, n := range needs {
 		isListed := slices.ContainsFunc(artifacts, func(a workspace.Artifact) bool { return a.Key() == n.Artifact.Key() })
-		if f.hasIndex(n) && !isListed {
+		isWanted := f.hasIndex(n)
+		if f.Dependents != nil {
+			isWanted = !isWanted && !n.IsPrivate && n.Artifact.Name != ""
+		}
+		if isWanted && !isListed {
+			n.Artifact.Version = n.member.Version
 			artifacts = append(artifacts, n.Artifact)
 		}
 	}

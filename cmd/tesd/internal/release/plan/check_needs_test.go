@@ -192,6 +192,8 @@ func TestPrivateDependencies(t *testing.T) {
 func TestNeedsWithEvidence(t *testing.T) {
 	tagged := released("a@1.0.0 b@1.0.0", "{}")
 	hasHook := writeFile("a/package.json", `{"name": "a", "version": "1.0.0", "dependencies": {"b": "*"}, "scripts": {"prepack": "x"}}`)
+	hookAndRange := writeFile("a/package.json", `{"name": "a", "version": "1.0.0", "dependencies": {"b": "^1.0.0"}, "scripts": {"prepack": "x"}}`)
+	namesRepository := writeFile("b/package.json", `{"name": "b", "version": "1.0.0", "repository": "acme/b"}`)
 	isPrivate := configure("packages: {b: {private: true}}")
 	for name, c := range map[string]struct {
 		given       scenario
@@ -199,11 +201,20 @@ func TestNeedsWithEvidence(t *testing.T) {
 		latest      *string             // replaces index if only the latest version can be asked
 		packed      workspace.Packed
 		trustsKnown bool
+		repository  string // that the index names
+		isEarly     bool   // the archives are still to come
 		want        string // a part of the refusal
 	}{
-		"published by hand": {given: firstRelease(), index: map[string][]string{"npm/b": {"1.0.0"}}},
+		"published by hand":                 {given: firstRelease(namesRepository), index: map[string][]string{"npm/b": {"1.0.0"}}, repository: "acme/b"},
+		"a stranger's":                      {given: firstRelease(namesRepository), latest: new("1.2.0"), repository: "else/b", want: "b, which has no known release"},
+		"perhaps a stranger's":              {given: firstRelease(), latest: new("1.2.0"), want: "b, which has no known release"},
+		"a pin that the checkout downloads": {given: firstRelease(setPackages("a 1.0.0 needs:b:0.9.0", "b 1.0.0")), latest: new("0.9.0")},
+		"a hook may correct the range": {
+			given: firstRelease(namesRepository, hookAndRange), repository: "acme/b", index: map[string][]string{"npm/b": {"0.5.0"}}, isEarly: true,
+		},
+		"but it cannot upload the member": {given: firstRelease(hookAndRange), index: map[string][]string{"npm/b": nil}, isEarly: true, want: "nor the index provides"},
 		"other versions": {
-			given: firstRelease(), index: map[string][]string{"npm/b": {"0.9.0", "2.0.0"}},
+			given: firstRelease(namesRepository), repository: "acme/b", index: map[string][]string{"npm/b": {"0.9.0", "2.0.0"}},
 			want: "needs b ^1.0.0, which neither this run nor the index provides",
 		},
 		"tagged, but not listed": {
@@ -214,18 +225,19 @@ func TestNeedsWithEvidence(t *testing.T) {
 		"tagged, and no listing":           {given: firstRelease(tagged)},
 		"no tag, and no listing":           {given: firstRelease(), want: "nor a known release"},
 		"only a pre-release": {
-			given: firstRelease(setPackages("a 1.0.0 needs:b:*", "b 1.0.0")), index: map[string][]string{"npm/b": {"1.0.0-rc.1"}},
-			want: "would require the pre-release b@1.0.0-rc.1",
+			given: firstRelease(setPackages("a 1.0.0 needs:b:*", "b 1.0.0"), namesRepository), repository: "acme/b",
+			index: map[string][]string{"npm/b": {"1.0.0-rc.1"}},
+			want:  "would require the pre-release b@1.0.0-rc.1",
 		},
 		"chain": {
 			given: firstRelease(setPackages("a 1.0.0 needs:b:*", "b 1.0.0 needs:c:*", "c 1.0.0")),
 			index: map[string][]string{"npm/b": nil, "npm/c": nil}, want: "b needs c *",
 		},
 		"archive with another range": {
-			given: firstRelease(), index: map[string][]string{"npm/b": {"1.0.0"}}, packed: workspace.Packed{"b": {"^1.5.0"}},
+			given: firstRelease(tagged), index: map[string][]string{"npm/b": {"1.0.0"}}, packed: workspace.Packed{"b": {"^1.5.0"}},
 			want: "needs b ^1.5.0",
 		},
-		"only the latest, which fits":          {given: firstRelease(), latest: new("1.2.0")},
+		"only the latest, which fits":          {given: firstRelease(tagged), latest: new("1.2.0")},
 		"only the latest, above a fitting tag": {given: firstRelease(tagged), latest: new("2.0.0")},
 		"only the latest, below a fitting tag": {given: firstRelease(tagged), latest: new("0.9.0"), want: "b@1.0.0 is tagged"},
 		"no latest":                            {given: firstRelease(tagged), latest: new(""), want: "b@1.0.0 is tagged"},
@@ -249,15 +261,42 @@ func TestNeedsWithEvidence(t *testing.T) {
 					for _, a := range artifacts {
 						key := a.Key()
 						if c.latest != nil {
-							offers[key] = workspace.Offer{Latest: *c.latest, IsPartial: true}
+							offers[key] = workspace.Offer{Latest: *c.latest, IsPartial: true, Repository: c.repository}
 						} else if c.index != nil {
-							offers[key] = workspace.Offer{Versions: c.index[key]}
+							offers[key] = workspace.Offer{Versions: c.index[key], Repository: c.repository}
 						}
 					}
 					return offers
 				},
-				Packed: map[string]workspace.Packed{"a": c.packed}, TrustsKnown: c.trustsKnown,
+				Packed: map[string]workspace.Packed{"a": c.packed}, TrustsKnown: c.trustsKnown, AwaitsArchives: c.isEarly,
 			})
+			checkRefusal(t, err, c.want)
+		})
+	}
+}
+
+// TestNeedsOfOwnCommand checks that an index which lacks the tagged member b is believed only if it
+// lists a. Otherwise it may hide both from all but the command.
+func TestNeedsOfOwnCommand(t *testing.T) {
+	type offers = map[string]workspace.Offer
+	listed := workspace.Offer{Versions: []string{"1.0.0"}, Index: "house"}
+	for name, c := range map[string]struct {
+		answers offers
+		ofA     workspace.Offer
+		want    string // a part of the refusal
+	}{
+		"only a is listed":      {answers: offers{"npm/b": {Index: "house"}}, ofA: listed, want: "nor the index provides"},
+		"b has other versions":  {answers: offers{"npm/b": {Versions: []string{"0.9.0"}}}, want: "nor the index provides"},
+		"both are listed":       {answers: offers{"npm/b": listed}, ofA: listed},
+		"neither is listed":     {answers: offers{"npm/b": {Index: "house"}}, ofA: workspace.Offer{Index: "house"}},
+		"b is in another index": {answers: offers{"npm/b": {Index: "other"}}, ofA: listed},
+		"no answer about b":     {ofA: listed},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := mustPlan(t, firstRelease(released("a@1.0.0 b@1.0.0", "{}")))
+
+			err := p.CheckNeeds(plan.Evidence{Ask: func([]workspace.Artifact) offers { return c.answers }, Dependents: offers{"npm/a": c.ofA}})
+
 			checkRefusal(t, err, c.want)
 		})
 	}

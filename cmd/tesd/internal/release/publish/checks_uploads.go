@@ -42,7 +42,7 @@ type prerequisite int
 const (
 	thePlan     prerequisite = iota
 	theIndexes               // tesd does not know those of the user's command
-	theArchives              // and the indexes. A proposal has no archives, so its manifests stand in
+	theArchives              // and the indexes. Before the build, the manifests stand in for them
 )
 
 // uploadChecks says which check of the uploads is made in which phase, in this order. A dry run makes
@@ -62,6 +62,14 @@ func uploadChecks() []uploadCheck {
 		},
 		{
 			run: (*uploadChecker).checkDestinations, needs: theIndexes,
+			required: phases{proposed, planned, reserved, built, begun, released, snapshot},
+		},
+		{
+			run: (*uploadChecker).checkPlainCommands, needs: thePlan,
+			required: phases{proposed, planned, reserved, built, begun, snapshot},
+		},
+		{
+			run: (*uploadChecker).checkSources, needs: thePlan,
 			required: phases{proposed, planned, reserved, built, begun, released, snapshot},
 		},
 		{
@@ -134,6 +142,8 @@ type uploadChecker struct {
 	batch       *upload.Batch    // nil for the user's command
 	archives    []upload.Archive // set once they are packed
 	isLoggedOut bool             // a dry run has said that a real one would stop for lack of credentials
+
+	awaitsArchives bool // the checks that need them are made now, and again once they are packed
 }
 
 // checkUploads opens the uploads of a decision, and makes the checks that precede the build.
@@ -168,14 +178,16 @@ func (d *decision) uploadState() upload.State {
 	return s
 }
 
-// checkBeforeBuild makes the checks that need no archives. For a proposal, it makes all.
+// checkBeforeBuild makes all checks, with the manifests in place of the archives.
 func (c *uploadChecker) checkBeforeBuild(ctx context.Context) error {
-	return c.check(ctx, func(row uploadCheck) bool { return row.needs != theArchives || c.state.Phase == upload.Proposed })
+	c.awaitsArchives = c.state.Phase != upload.Proposed
+	return c.check(ctx, func(uploadCheck) bool { return true })
 }
 
-// checkArchives makes the remaining checks.
+// checkArchives repeats the checks that need the archives.
 func (c *uploadChecker) checkArchives(ctx context.Context, archives []upload.Archive) error {
 	c.archives = archives
+	c.awaitsArchives = false
 	return c.check(ctx, func(row uploadCheck) bool { return row.needs == theArchives })
 }
 
@@ -190,7 +202,7 @@ func (c *uploadChecker) check(ctx context.Context, isDue func(uploadCheck) bool)
 		if row.run != nil {
 			err = row.run(c, ctx)
 		} else {
-			err = row.asks.run(c, ctx, c.reactionOf(ctx, row.asks))
+			err = row.asks.run(c, ctx, c.reactionOf(ctx, row))
 		}
 		if err != nil {
 			return err
@@ -200,7 +212,8 @@ func (c *uploadChecker) check(ctx context.Context, isDue func(uploadCheck) bool)
 }
 
 // reactionOf returns what a check does with a question that has no answer.
-func (c *uploadChecker) reactionOf(ctx context.Context, q question) upload.NoAnswer {
+func (c *uploadChecker) reactionOf(ctx context.Context, row uploadCheck) upload.NoAnswer {
+	q := row.asks
 	mayFail := slices.Contains(q.ifAnswered, c.state.Phase) || c.isLoggedOut
 	say := c.checkout.Logf
 	if q.warnsOfSkip && !mayFail {
@@ -210,7 +223,9 @@ func (c *uploadChecker) reactionOf(ctx context.Context, q question) upload.NoAns
 		if ctx.Err() != nil || !mayFail && !errors.Is(err, upload.ErrNoIndex) {
 			return err
 		}
-		say(q.skipped+": %v", name, err)
+		if row.needs != theArchives || !c.awaitsArchives { // otherwise the repetition says it
+			say(q.skipped+": %v", name, err)
+		}
 		return nil
 	}
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"slices"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/history"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
@@ -125,19 +126,6 @@ func (c *uploadChecker) checkLatest(ctx context.Context, noAnswer upload.NoAnswe
 	return errors.Join(c.plan.CheckLatest(all), err)
 }
 
-// checkOwnCommands checks the versions that a command of the user's own uploads against their
-// stated indexes. Such a command may skip a version that is taken, or move "latest" back.
-func (c *uploadChecker) checkOwnCommands(ctx context.Context, noAnswer upload.NoAnswer) (err error) {
-	own := *c
-	if own.batch, err = c.observe(ctx, c.uploader.isOwnCommand); err != nil {
-		return err
-	}
-	if err := own.checkExisting(ctx, noAnswer); err != nil {
-		return err
-	}
-	return own.checkLatest(ctx, noAnswer)
-}
-
 // checkDoubtfulTags returns an error if a release counts from a tag that may be no release, unless
 // its index ends that doubt. So it refuses without an answer too. A proposal must do the same,
 // because it writes the version into the manifest, and its merge then sees no doubt.
@@ -166,9 +154,51 @@ func (c *uploadChecker) observe(ctx context.Context, isWanted func(*plan.Release
 		}
 		return p
 	})
+	return c.openUploads().Observe(ctx, packages, c.checkout.Logf)
+}
+
+func (c *uploadChecker) openUploads() *upload.Checkout {
 	uploads := upload.Open(c.checkout.Root, c.environ)
 	uploads.Permissions = c.permissions
-	return uploads.Observe(ctx, packages, c.checkout.Logf)
+	return uploads
+}
+
+// remaining returns the releases that this run is going to upload.
+func (c *uploadChecker) remaining() (releases []*plan.Release) {
+	for i, r := range c.plan.Releases {
+		isDone := c.batch != nil && c.batch.Packages[i].SkipsUpload
+		if d := c.decision; d != nil && d.state == history.StateContinued {
+			isDone = !d.stillUploads(c.uploader, r)
+		}
+		if !isDone && commandOf(c.uploader, r) != "" && c.checkout.Config.Packages[r.EntityID].Upload != config.Off {
+			releases = append(releases, r)
+		}
+	}
+	return releases
+}
+
+// checkSources returns an error if the users of a release would not get a requirement from where
+// the checkout takes it.
+func (c *uploadChecker) checkSources(ctx context.Context) error {
+	var lost []plan.LostSource
+	uploads := c.openUploads()
+	for _, r := range c.remaining() {
+		for _, a := range r.Base.Artifacts(r.NewVersion) {
+			sources := c.plan.Bases.Workspace.Sources(r.Base.Package.Package, a)
+			if sources == nil || c.state.Phase == upload.Snapshot && !isNPM(a) {
+				continue
+			}
+			if loses, err := uploads.LosesSources(ctx, a, c.uploader.ownCommand(r)); err != nil {
+				return err
+			} else if !loses {
+				continue
+			}
+			for _, s := range sources {
+				lost = append(lost, plan.LostSource{Source: s, Release: r, Ecosystem: a.Ecosystem})
+			}
+		}
+	}
+	return c.plan.CheckSources(lost)
 }
 
 // checkNeeds returns an error if users could not install a release, according to the indexes and the
@@ -177,7 +207,7 @@ func (c *uploadChecker) checkNeeds(ctx context.Context, noAnswer upload.NoAnswer
 	var unanswered []error
 	var flags []string
 	e := plan.Evidence{
-		Packed: make(map[string]workspace.Packed), TrustsKnown: c.state.Phase == upload.Proposed,
+		Packed: make(map[string]workspace.Packed), AwaitsArchives: c.awaitsArchives, TrustsKnown: c.state.Phase == upload.Proposed,
 		IsLoggedOut: c.isLoggedOut, IsRerun: c.state.Phase == upload.Reserved || c.state.Phase == upload.Built,
 	}
 	e.Ask = func(members []workspace.Artifact) map[string]workspace.Offer {

@@ -163,18 +163,20 @@ type Offer struct {
 
 	// Repository is the field of that name in the latest version of an npm package, or "".
 	Repository string
+
+	// Index identifies the index that has answered, if that is known. It may have a secret.
+	Index string
 }
 
 // IsAbsent reports whether the index has no such package.
 func (o Offer) IsAbsent() bool { return o.Versions == nil && !o.IsPartial }
 
 // IsFromRepositoryOf reports whether the offer names the same repository as an npm artifact. It
-// does if the artifact names none, or is of another ecosystem, because then nothing tells the two
-// apart.
+// does not if the artifact names none, or is of another ecosystem.
 func (o Offer) IsFromRepositoryOf(a Artifact) bool {
 	own := cmp.Or(a.Manifest.Str("repository", "url"), a.Manifest.Str("repository"))
 	if a.Ecosystem != NPM || own == "" {
-		return true
+		return false
 	}
 	ours, theirs := repositoryPath(own), repositoryPath(o.Repository)
 	return strings.HasSuffix(ours, theirs) || strings.HasSuffix(theirs, ours) // a short form has no host

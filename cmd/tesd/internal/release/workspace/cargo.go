@@ -160,6 +160,9 @@ func (cargo) require(m *member, v, root *manifest.Value, d *Dependency) {
 	d.key = v.Key.Text
 	d.at = cmp.Or(v.Get("version"), v).Span
 	d.Range = d.at.Text
+	if v.Get("registry") == nil && v.Get("registry-index") == nil {
+		d.sources = []*manifest.Value{v}
+	}
 	source := cmp.Or(v.Str("git"), v.Str("registry"), "crates-io")
 	if dir := v.Get("path"); dir != nil {
 		d.dir, d.linked = path.Join(from, dir.Text), true

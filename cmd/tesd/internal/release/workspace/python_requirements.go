@@ -45,6 +45,14 @@ func (p *pythonProject) addRequirements() {
 		p.requireMatches(p.cfg.File, `(?m)^(?:install_requires *= *|[ \t]+)`+requirement)
 	}
 	p.requireListedFiles()
+	// Poetry puts a source into the archive only if [project] does not list the requirement.
+	for _, entry := range tool.All("poetry", "dependencies") {
+		for _, d := range p.member.requires {
+			if pypi.CanonPackageName(d.name) == pypi.CanonPackageName(entry.Key.Text) {
+				d.sources = oneOrMany(entry)
+			}
+		}
+	}
 	p.requirePoetry(tool.Get("poetry", "dependencies"), Runtime)
 	p.requirePoetry(tool.Get("poetry", "dev-dependencies"), Dev)
 	for _, group := range tool.All("poetry", "group") {
@@ -154,6 +162,7 @@ func (p *pythonProject) applySource(d *Dependency) {
 			continue
 		}
 		d.remote = true
+		d.sources = append(d.sources, oneOrMany(source)...)
 		for _, v := range oneOrMany(source) {
 			if v.Get("path") != nil {
 				d.dir = path.Join(dir, v.Str("path"))

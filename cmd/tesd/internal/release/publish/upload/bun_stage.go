@@ -42,6 +42,10 @@ func (b stagingBun) settingsTag(ctx context.Context) string {
 	return npm{b.nodePackage}.settingsTag(ctx)
 }
 
+func (b stagingBun) settingsAccess(ctx context.Context) string {
+	return npm{b.nodePackage}.settingsAccess(ctx)
+}
+
 func (b stagingBun) wantsProvenance(ctx context.Context) bool {
 	return npm{b.nodePackage}.wantsProvenance(ctx)
 }

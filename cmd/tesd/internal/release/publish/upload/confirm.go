@@ -21,8 +21,8 @@ import (
 const confirmTimeout = time.Minute
 
 // canConfirm reports whether the index of an artifact should list its upload, because it lists
-// earlier versions. The public indexes need no such check, and may hide a version while they scan
-// it.
+// earlier versions, or there are none. The public indexes need no such check, and may hide a
+// version while they scan it.
 func (b *Batch) canConfirm(ctx context.Context, a *artifact) bool {
 	isAccepted := func(other *artifact) bool { return other.pkg.IsAccepted && other.destination.isSameAs(a.destination) }
 	if a.destination.public || a.stager != nil || slices.ContainsFunc(b.artifacts(), isAccepted) {
@@ -33,6 +33,9 @@ func (b *Batch) canConfirm(ctx context.Context, a *artifact) bool {
 		return !errors.Is(err, ErrNoIndex)
 	}
 	if a.pkg.HasRelease && offer.Latest != "" { // for a hotfix, uv and Cargo name no lower version
+		return true
+	}
+	if !a.pkg.HasRelease && offer.IsAbsent() { // only a second release can show that it lists nothing
 		return true
 	}
 	var scheme version.Scheme = version.SemVer{}
@@ -69,7 +72,7 @@ func (b *Batch) awaitListing(ctx context.Context, a *artifact) error {
 			cause := fmt.Errorf("%s has reported success, but after a minute %s does not list %s", a.tool(), a.destination, a.pkg)
 			return &RefusalError{errors.Join(cause, err), "If the address for uploads is outdated or leads to a page for signing in, " +
 				"correct that, and run the command again. " +
-				"If the index is only slow, run it again later, or with --accept-upload " + phrase.ShellQuote(a.pkg.String()) + "."}
+				"If the index is only slow, run it again later. If it has the upload but does not list it, pass --accept-upload " + phrase.ShellQuote(a.pkg.String()) + "."}
 		}
 		select {
 		case <-time.After(min(pause, time.Until(deadline)+time.Millisecond)):

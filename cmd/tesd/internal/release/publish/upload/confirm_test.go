@@ -8,8 +8,8 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload"
 )
 
-// TestUploadIsConfirmed checks that an upload fails if a private index lists earlier versions, but
-// never the new one. The package manager always reports success.
+// TestUploadIsConfirmed checks that an upload fails if a private index should list the new version,
+// but never does. The package manager always reports success.
 func TestUploadIsConfirmed(t *testing.T) {
 	const earlier = `SAYS={"versions": ["0.9.0"], "dist-tags": {"latest": "0.9.0"}}`
 	const higher = `SAYS={"versions": ["3.0.0"], "dist-tags": {"latest": "3.0.0"}}`
@@ -21,7 +21,9 @@ func TestUploadIsConfirmed(t *testing.T) {
 		"it appears":        {environ: []string{`SAYS={"versions": ["0.9.0", "1.0.0"]}`}},
 		"only a higher one": {environ: []string{higher}},
 		"that for a hotfix": {environ: []string{higher}, hasRelease: true, wantRefusal: "does not list @co/a@1.0.0"},
-		"nothing is listed": {environ: []string{"SAYS=E404", "STATUS=1"}},
+		"a first upload":    {environ: []string{"SAYS=E404", "STATUS=1"}, wantRefusal: "--accept-upload @co/a@1.0.0"},
+		"that is accepted":  {environ: []string{"SAYS=E404", "STATUS=1"}, isSpent: true, isAccepted: true},
+		"nothing is listed": {environ: []string{"SAYS=E404", "STATUS=1"}, hasRelease: true},
 		"the public index":  {environ: []string{earlier}, files: files{"package.json": packageJSON}, flags: []string{"public"}},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -10,8 +10,7 @@ import (
 // nil to go on without the answer. It must be safe for concurrent use.
 type NoAnswer func(name string, err error) error
 
-// Existing returns the packages whose version is already in an index. It warns about those that are
-// new to the public index and may become private there.
+// Existing returns the packages whose version is already in an index.
 func (b *Batch) Existing(ctx context.Context, noAnswer NoAnswer) ([]*Package, error) {
 	b.askTogether(ctx, b.artifacts())
 	listings, err := b.lookUp(ctx, kept, func(a *artifact, err error) error {
@@ -22,11 +21,6 @@ func (b *Batch) Existing(ctx context.Context, noAnswer NoAnswer) ([]*Package, er
 	})
 	if err != nil {
 		return nil, err
-	}
-	for _, a := range b.artifacts() {
-		if warning := a.traits().warningIfNew; warning != "" && a.destination.public && b.isNew(ctx, a) {
-			b.warnf("%s", warning)
-		}
 	}
 	var existing []*Package
 	for _, l := range listings {
@@ -41,6 +35,13 @@ func (b *Batch) Existing(ctx context.Context, noAnswer NoAnswer) ([]*Package, er
 func (b *Batch) isNew(ctx context.Context, a *artifact) bool {
 	offer, err := b.offerOf(ctx, a, kept)
 	return err == nil && offer.IsAbsent()
+}
+
+// isFirstUpload is like [Batch.isNew], but does not believe an index that may hide a released
+// package from this job. The job that proposes a release need not have a login.
+func (b *Batch) isFirstUpload(ctx context.Context, a *artifact) bool {
+	mayBeHidden := a.mayBeHidden(b.checkout) || b.Phase == Proposed
+	return !(a.pkg.HasRelease && mayBeHidden) && b.isNew(ctx, a)
 }
 
 // A Listing is what the indexes say about the version of a package.

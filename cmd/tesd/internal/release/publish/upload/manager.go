@@ -70,6 +70,9 @@ type manager interface {
 	// text does not name the package. isNew reports whether the index lacks the package.
 	rejection(ctx context.Context, to index, isNew func() bool) string
 
+	// rejectionIfNew is like rejection for the first upload of a package to the public index.
+	rejectionIfNew(ctx context.Context, s State) string
+
 	// offer returns what the index has of the package. Unless the answer proves which final version
 	// is the latest, or that there is none, it returns an error. That is [ErrNoIndex] if the
 	// question cannot be asked, as for the next two.
@@ -124,7 +127,6 @@ type traits struct {
 
 	certainSettings string // the settings that every version obeys; see [index.isUnconfirmed]
 	privateAdvice   string // how to keep private members out of the archive, if that is unusual
-	warningIfNew    string // for a package that the public index does not have yet
 	mayBeRestricted bool   // the public index may hide the package from a job without a login
 }
 
@@ -142,6 +144,8 @@ func (target) guardLogin(context.Context, index) error { return nil }
 func (target) rejection(context.Context, index, func() bool) string { return "" }
 
 func (target) runsHook(context.Context) bool { return false }
+
+func (target) rejectionIfNew(context.Context, State) string { return "" }
 
 func (target) followArchive(*archive.Archive) {}
 

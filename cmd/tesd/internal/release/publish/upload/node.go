@@ -61,6 +61,9 @@ type nodeManager interface {
 	// settingsTag returns the dist-tag that its own settings choose, or "".
 	settingsTag(ctx context.Context) string
 
+	// settingsAccess returns the access that its own settings choose, or "".
+	settingsAccess(ctx context.Context) string
+
 	// wantsProvenance reports whether the upload would ask it for provenance.
 	wantsProvenance(ctx context.Context) bool
 }
@@ -85,10 +88,6 @@ func (p nodePackage) traits() traits {
 	}
 	if p.scope() != "" { // a committed .npmrc is no advice, because it would state that index for the whole scope
 		t.indexSettings = p.ownScopeField() + " or, for the whole scope, " + p.scopeKey() + " in ~/.npmrc"
-	}
-	if p.lacksAccess() {
-		t.warningIfNew = fmt.Sprintf("%s is new and has a scope, so the index may make it private or refuse it. "+
-			`Set publishConfig.access in %s to "public" or "restricted"`, p.Name, p.Manifest.File.Path)
 	}
 	return t
 }
@@ -211,14 +210,13 @@ func (p nodePackage) access() string {
 	return access
 }
 
-// lacksAccess reports whether the package has a scope, and tesd knows of no access for it.
-func (p nodePackage) lacksAccess() bool {
-	return p.scope() != "" && p.Manifest.Get("publishConfig", "access") == nil && p.access() == ""
-}
-
 // publishFlags returns the flags that all four package managers take for an upload.
 func (p nodePackage) publishFlags(ctx context.Context, o Options) []string {
-	flags := append(flag("tag", o.distTag), flag("access", p.access())...)
+	access := p.access()
+	if p.npmrcAccess() != "" && p.lacksAccess(ctx) && o.isFirst != nil && o.isFirst() {
+		access = p.npmrcAccess()
+	}
+	flags := append(flag("tag", o.distTag), flag("access", access)...)
 	if p.declinesProvenance() && p.client.wantsProvenance(ctx) {
 		flags = append(flags, "--no-provenance")
 	}

@@ -1,11 +1,12 @@
 package upload
 
 import (
+	"iter"
 	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
-	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
 )
 
 // DistTagFlag is what an upload command of the user's own gives to the tool that publishes. The
@@ -17,6 +18,8 @@ const DistTagFlag = "${TESD_DIST_TAG:+--tag $TESD_DIST_TAG}"
 type OwnCommand struct {
 	Text string
 
+	checkout   *Checkout
+	dir        string   // in which it runs
 	calls      []string // the simple commands, including those of the scripts
 	publishers []string // those of them that publish
 }
@@ -26,7 +29,7 @@ var (
 	callSeparator = lazyregexp.New(`[;&|\n()]|(?m:^| )#.*`)
 
 	// callPrefix matches the words of the shell, and the assignments, that precede a program.
-	callPrefix = lazyregexp.New(`^\s*(?:(?:if|then|else|do|exec|time|!|\{|\w+=\S*)\s+)*`)
+	callPrefix = lazyregexp.New(`^\s*(?:(?:if|then|else|do|exec|env|time|!|\{|\w+=\S*)\s+)*`)
 
 	// scriptCall matches a call that may run a script of package.json. Its groups are "run", if the
 	// call has that word, the name of the script, and the arguments.
@@ -38,21 +41,17 @@ var (
 
 // OwnCommand reads a shell command that runs in a folder.
 func (c *Checkout) OwnCommand(dir, text string) *OwnCommand {
-	own := &OwnCommand{Text: text}
+	own := &OwnCommand{Text: text, checkout: c, dir: dir}
 	scripts := c.PackageJSON(dir).Get("scripts")
 	seen := make(map[string]bool)
 	for pending := []string{text}; len(pending) > 0; pending = pending[1:] {
-		for _, whole := range callSeparator.Split(strings.ReplaceAll(pending[0], "\\\n", " "), -1) {
-			call := strings.Join(strings.Fields(callPrefix.ReplaceAllString(whole, "")), " ")
-			if matches(`^(echo|printf) `, call) && !strings.Contains(call, ">") {
-				continue
-			}
+		for whole, call := range callsIn(pending[0]) {
 			own.calls = append(own.calls, whole)
-			match := scriptCall.FindStringSubmatch(call)
-			runsScript := match != nil && scripts.Str(match[2]) != "" && (match[1] != "" || match[2] != "publish")
-			if runsScript && !seen[match[2]] {
-				seen[match[2]] = true
-				pending = append(pending, scripts.Str("pre"+match[2]), scripts.Str(match[2]), scripts.Str("post"+match[2]))
+			name := scriptOf(call, scripts)
+			runsScript := name != ""
+			if runsScript && !seen[name] {
+				seen[name] = true
+				pending = append(pending, scripts.Str("pre"+name), scripts.Str(name), scripts.Str("post"+name))
 			}
 			// A dist-tag among the arguments of a script can override that of the script.
 			if runsScript && matches(`--tag[ =]\W*latest`, call) || !runsScript && matches(`\bpublish\b`, call) {
@@ -61,6 +60,29 @@ func (c *Checkout) OwnCommand(dir, text string) *OwnCommand {
 		}
 	}
 	return own
+}
+
+// callsIn yields the simple commands of a text, except for those that only print. Each comes as it
+// is written, and from its program on.
+func callsIn(text string) iter.Seq2[string, string] {
+	return func(yield func(whole, call string) bool) {
+		for _, whole := range callSeparator.Split(strings.ReplaceAll(text, "\\\n", " "), -1) {
+			call := strings.Join(strings.Fields(callPrefix.ReplaceAllString(whole, "")), " ")
+			onlyPrints := matches(`^(echo|printf) `, call) && !strings.Contains(call, ">")
+			if !onlyPrints && !yield(whole, call) {
+				return
+			}
+		}
+	}
+}
+
+// scriptOf returns the name of the script that a call runs, or "".
+func scriptOf(call string, scripts *manifest.Value) string {
+	match := scriptCall.FindStringSubmatch(call)
+	if match == nil || scripts.Str(match[2]) == "" || match[1] == "" && match[2] == "publish" {
+		return ""
+	}
+	return match[2]
 }
 
 // PassesDistTag reports whether the command keeps a version that needs a dist-tag from becoming
@@ -133,18 +155,4 @@ func (c *OwnCommand) Env(tag string, getenv func(string) string) []string {
 		env = append(env, "pnpm_config_tag="+tag)
 	}
 	return append(env, distTagEnv(tag)...)
-}
-
-// CheckForNPM returns an error if "npm publish" would upload a package that nobody can install.
-// Unlike pnpm, Yarn and Bun, npm does not replace the ranges that only have a meaning inside a
-// workspace.
-func CheckForNPM(a workspace.Artifact) error {
-	for _, field := range []string{"dependencies", "peerDependencies", "optionalDependencies"} {
-		for _, v := range a.Manifest.All(field) {
-			if strings.HasPrefix(v.Text, "workspace:") || strings.HasPrefix(v.Text, "catalog:") {
-				return v.Errorf("npm would upload %s with the range %q, which nobody can install; only pnpm, Yarn and Bun replace it", a.Name, v.Text)
-			}
-		}
-	}
-	return nil
 }

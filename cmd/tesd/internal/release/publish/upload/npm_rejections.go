@@ -31,8 +31,12 @@ func (n npm) rejection(ctx context.Context, to index, isNew func() bool) string 
 
 // statedAccess returns the access that npm would give the upload, or "".
 func (n npm) statedAccess(ctx context.Context) string {
-	inSettings, _ := n.askNPM(ctx, command{dir: n.client.settingsDir()}, "access") // after an error, it is from the files
-	return cmp.Or(n.Manifest.Str("publishConfig", "access"), n.access(), strings.TrimPrefix(inSettings, "null"))
+	return cmp.Or(n.Manifest.Str("publishConfig", "access"), n.access(), n.settingsAccess(ctx))
+}
+
+func (n npm) settingsAccess(ctx context.Context) string {
+	access, _ := n.askNPM(ctx, command{dir: n.client.settingsDir()}, "access") // after an error, it is from the files
+	return strings.TrimPrefix(access, "null")
 }
 
 // isCalledPrivate reports whether an index gives npm an answer that keeps it from signing.

@@ -46,6 +46,20 @@ func (c *Checkout) Observe(ctx context.Context, packages []*Package, logf func(f
 	return b, context.Cause(ctx)
 }
 
+// KeptOffers returns the answers that the indexes have given about the batch, by the keys of its
+// artifacts, and with [workspace.Offer.Index]. It asks nothing.
+func (b *Batch) KeptOffers() map[string]workspace.Offer {
+	offers := make(map[string]workspace.Offer)
+	for _, a := range b.artifacts() {
+		if a.hasOffer() && a.kept.err == nil {
+			offer, address := a.kept.Offer, parseAddress(a.destination.address)
+			offer.Index = address.String()
+			offers[a.Key()] = offer
+		}
+	}
+	return offers
+}
+
 // locateToAsk locates an artifact that tesd does not upload, and reports whether its index is
 // stated.
 func (b *Batch) locateToAsk(ctx context.Context, a *artifact) (isStated bool) {

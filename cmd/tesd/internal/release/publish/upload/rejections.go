@@ -11,8 +11,8 @@ import (
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
-// CheckRejections returns an error if the settings of a package make its package manager reject the
-// upload, whichever job runs it. It follows [Batch.Locate].
+// CheckRejections returns an error if the settings of a package make its package manager or the
+// public index reject the upload, whichever job runs it. It follows [Batch.Locate].
 func (b *Batch) CheckRejections(ctx context.Context) error {
 	askAll := sync.OnceFunc(func() { b.askTogether(ctx, b.artifacts()) })
 	rejected := make(map[string][]*artifact)
@@ -24,7 +24,13 @@ func (b *Batch) CheckRejections(ctx context.Context) error {
 			askAll()
 			return b.isNew(ctx, a)
 		}
-		if reason := a.rejection(ctx, a.destination, isNew); reason != "" {
+		reason := a.rejection(ctx, a.destination, isNew)
+		if reason == "" && a.destination.public {
+			if ifNew := a.rejectionIfNew(ctx, b.State); ifNew != "" && isNew() && b.isFirstUpload(ctx, a) {
+				reason = ifNew
+			}
+		}
+		if reason != "" {
 			rejected[reason] = append(rejected[reason], a)
 		}
 	}

@@ -51,7 +51,7 @@ func TestProvenanceThatWouldBeRejected(t *testing.T) {
 
 		"a new package":                {files: scoped, environ: isNew, wantRefusal: needsAccess},
 		"a new package with pnpm 11":   {files: withPNPM, environ: append(slices.Clip(isNew), "PNPM_VERSION=11.5.0"), wantRefusal: needsAccess},
-		"a new package with pnpm 12":   {files: withPNPM, environ: isNew},
+		"a new package with pnpm 12":   {files: withPNPM, environ: append(slices.Clip(isNew), "npm_config_access=restricted")},
 		"a new package that is public": {files: files{"package.json": signedWithScope, ".npmrc": "access=public"}, environ: isNew},
 		"a new package without scope":  {files: plain, environ: isNew},
 		"a released package":           {files: scoped, environ: onGitHub(released)},
