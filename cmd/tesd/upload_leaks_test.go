@@ -117,6 +117,7 @@ func TestTwoIndexes(t *testing.T) {
 	p.sh(`mkdir -p repo/sdk repo/core; cd repo; echo '{"private": true, "workspaces": ["sdk", "core"]}' > package.json
 		echo '{"name": "sdk", "version": "1.0.0"}' > sdk/package.json; echo '{"name": "@acme/core", "version": "1.0.0"}' > core/package.json
 		printf '%s\n' 'infer: false' 'publish:' '  upload: true' > tesd.yaml; git init -qb main; git add -A; git commit -qm 'feat: start'
+		git tag sdk@1.0.0; git tag @acme/core@1.0.0 # these indexes list nothing, so no first upload could be confirmed
 		printf '%s\n' "@acme:registry=http:$HOUSE/k3y/" "$HOUSE/k3y/:_authToken=\${TOKEN}" "$USUAL/:_authToken=\${TOKEN}" >> ~/.npmrc`)
 	const release = inRepo + "export TOKEN=for-usual; set -- sdk=minor @acme/core=minor\n"
 
