@@ -141,6 +141,7 @@ const (
 
 var (
 	definition       = lazyregexp.New(`(?m)^(?:` + footnoteLines + `|` + linkDefinitionLine + `)`)
+	firstDefinition  = lazyregexp.New(`\A` + definition.String())
 	finalDefinitions = lazyregexp.New(`(?m)^\n(?:` + linkDefinitionLine + `\n*)+\z`)
 	bracketed        = lazyregexp.New(`\[[^\[\]]+\]\(?`)
 )
@@ -158,11 +159,16 @@ func (l Log) definitions() (all []definedLabel) {
 	if l.index != nil {
 		return l.index.definitions()
 	}
-	if !strings.Contains(l.text, "]:") { // spares most changelogs the slow pattern
-		return nil
-	}
-	for _, text := range definition.FindAllString(strings.ReplaceAll(l.text, "\r\n", "\n"), -1) {
-		all = append(all, definedLabel{labelOf(text), text})
+	// The pattern is slow, so it only looks at the lines that can start a definition.
+	text := strings.ReplaceAll(l.text, "\r\n", "\n")
+	offset, end := 0, 0 // of the line, and of the last definition
+	for line := range strings.Lines(text) {
+		if offset >= end && strings.Contains(line, "]:") {
+			if found := firstDefinition.FindString(text[offset:]); found != "" {
+				all, end = append(all, definedLabel{labelOf(found), found}), offset+len(found)
+			}
+		}
+		offset += len(line)
 	}
 	return all
 }
