@@ -55,15 +55,16 @@ func withReleases(tb testing.TB, releases int) *monorepo {
 func withReleasedCommits(tb testing.TB, commits int) *monorepo {
 	var script importScript
 	for i := range commits {
-		body := strings.Repeat(fmt.Sprintf("- [#%d](https://example.com/x/pull/%[1]d): close a file\n", i), 20)
+		body := strings.Repeat(fmt.Sprintf("- menu: close a file (#%d)\n", i), 100)
 		script.commit(fmt.Sprintf("chore(deps): update x (#%d)\n\n%s", i, body))
-		script.file("package.json", `{"name": "lib", "version": "1.0.0"}`)
+		script.file("lib/package.json", `{"name": "lib", "version": "1.0.0"}`)
+		script.file("lib/index.js", fmt.Sprint("// ", i))
 	}
 	script.tag("v1.0.0")
 	script.commit("Rework the menu\n\n* fix: a leak\n* fix: a crash\n* feat: add tabs")
-	script.file("index.js", "1")
+	script.file("lib/index.js", "1")
 	script.commit(`Revert "chore(deps): update x (#1)"`)
-	script.file("index.js", "2")
+	script.file("lib/index.js", "2")
 	return script.checkOut(tb)
 }
 
@@ -105,6 +106,34 @@ func TestRecordParsesTheChangelogOnce(t *testing.T) {
 
 	if few, many := record(100), record(800); many > 12*few {
 		t.Errorf("100 tags take %d allocations and 800 take %d, want at most 12 times as many", few, many)
+	}
+}
+
+// TestPlanParsesNoReleasedBodies checks that a released commit costs little, although its body has
+// 100 lines. Parsing would take at least two allocations for each of them.
+func TestPlanParsesNoReleasedBodies(t *testing.T) {
+	for _, c := range []struct{ name, script string }{
+		{name: "one package", script: "true"},
+		{
+			name: "beside a package to which every commit is new",
+			script: `mkdir tool; echo '{"name": "tool", "version": "0.1.0"}' > tool/package.json
+				echo '{infer: false, packages: {tool: {release: false}, lib: {tag: "v{version}"}}}' > tesd.yaml`,
+		},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			plan := func(commits int) int {
+				m := withReleasedCommits(t, commits)
+				m.run("sh", "-ec", c.script)
+				objects, _ := m.allocations("plan", "--offline")
+				return objects
+			}
+
+			few, many := plan(10), plan(510)
+
+			if each := (many - few) / 500; each > 100 {
+				t.Errorf("a released commit takes %d allocations, want at most 100", each)
+			}
+		})
 	}
 }
 

@@ -102,13 +102,14 @@ func (j *judge) mayRestoreBreak(v *verdict) bool {
 func (w *Work) unplacedBreaks() (unplaced []*Commit) {
 	var placed []*Commit
 	for _, c := range w.commits {
-		if !c.hasChanges() || c.imported != nil || !slices.ContainsFunc(c.Parsed().Changes, isBreaking) {
+		isUnreleased := c.newTo != nil || c.lacksPackage
+		if !isUnreleased || !c.hasChanges() || c.imported != nil || !slices.ContainsFunc(c.Parsed().Changes, isBreaking) {
 			continue
 		}
 		isAnswer := func(later *Commit) bool { return w.ancestry.between([]*Commit{c.Commit}, later) == nil }
 		if c.newTo != nil {
 			placed = append(placed, c.Commit)
-		} else if c.isEmpty && c.lacksPackage && !slices.ContainsFunc(placed, isAnswer) && !w.ancestry.isReverted(c.Commit) {
+		} else if c.isEmpty && !slices.ContainsFunc(placed, isAnswer) && !w.ancestry.isReverted(c.Commit) {
 			unplaced = append(unplaced, c.Commit)
 		}
 	}

@@ -125,9 +125,10 @@ func (c *Changes) Deletions() (diffs []Diff) {
 
 // RevertDiffs returns the diffs of the reverts after a failed release. Their files show whose notes must list them.
 func (bs *Bases) RevertDiffs() (diffs []Diff) {
+	failed := slices.DeleteFunc(slices.Clone(bs.List), func(b *Base) bool { return b.Replaced() == "" })
 	for _, c := range bs.Ancestry.Commits {
 		followsFailure := func(b *Base) bool { return bs.failedBefore(b, c) != nil }
-		if bs.Ancestry.originalsOf(c) != nil && slices.ContainsFunc(bs.List, followsFailure) {
+		if slices.ContainsFunc(failed, followsFailure) && bs.Ancestry.originalsOf(c) != nil {
 			diffs = append(diffs, c.Diff())
 		}
 	}

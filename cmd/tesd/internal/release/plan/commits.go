@@ -90,7 +90,7 @@ func (w *Work) checkRoot(isAfter func(*cutoff) bool) error {
 // hasChanges reports whether a commit can stand for a change. A release commit cannot. Nor can a merge with a title
 // such as "Merge branch 'topic'", because the commits that it brings in count by themselves.
 func (c *Commit) hasChanges() bool {
-	if c.Parsed() == nil {
+	if c.Message == nil {
 		return false
 	}
 	describesChange := func(change intent.Change) bool { return change.Type != "" || change.StartsRelease() }

@@ -12,6 +12,9 @@ func (p *planner) readCommits() {
 	w := p.changes.Work
 	p.verdicts = newJudge(w, &p.changes).verdicts()
 	for _, c := range w.commits {
+		if p.verdicts[c.Commit] == nil { // spares parsing its message
+			continue
+		}
 		origin := w.merges.origin(c.Commit, p.links)
 		for _, v := range p.verdicts[c.Commit] {
 			if v.counts() {

@@ -45,7 +45,7 @@ type judge struct {
 
 	revertedBy map[*Commit][]*pair           // the reverts of each commit, except those that were reverted too
 	restored   map[commitFor][]intent.Change // the results of [judge.restoredChanges]
-	squashes   map[string][]*Commit          // by the first commit that they list, newest first
+	squashes   map[string][]*Commit          // see [Work.findSquashes]
 
 	releasedAs map[*Commit]map[*Commit]*Commit // by the commit of a release; see [judge.releasedCopies]
 	copyOf     map[*Commit]*Commit             // see [judge.unreleasedCopies]
@@ -57,14 +57,10 @@ func newJudge(w *Work, changes *Changes) *judge {
 		Work: w, fingerprints: changes.Fingerprints, spans: changes.Spans,
 		revertedBy: make(map[*Commit][]*pair),
 		restored:   make(map[commitFor][]intent.Change),
-		squashes:   make(map[string][]*Commit),
+		squashes:   w.findSquashes(),
 		releasedAs: make(map[*Commit]map[*Commit]*Commit),
 	}
 	for _, c := range w.ancestry.Commits {
-		if c.isSquash() {
-			first := c.Parsed().Sources[0]
-			j.squashes[first] = append(j.squashes[first], c)
-		}
 		j.addRevert(c, changes)
 	}
 	j.copyOf = j.unreleasedCopies()
@@ -174,6 +170,25 @@ func (j *judge) changesOf(c *Commit, pkg *Package) []intent.Change {
 // isSquash reports whether a commit is no merge, but lists the titles of other commits in its body.
 func (c *Commit) isSquash() bool {
 	return c.Parsed() != nil && len(c.Parents) == 1 && c.Parsed().Sources != nil
+}
+
+// findSquashes returns the squashes that may start like an unreleased one, by the first commit that
+// they list, newest first.
+func (w *Work) findSquashes() map[string][]*Commit {
+	var firsts []string
+	for _, c := range w.commits {
+		if c.newTo != nil && c.isSquash() {
+			firsts = append(firsts, c.Parsed().Sources[0])
+		}
+	}
+	squashes, mayList := make(map[string][]*Commit), intent.MayList(firsts)
+	for _, c := range w.ancestry.Commits {
+		if firsts != nil && c.Message != nil && mayList(c.Message) && c.isSquash() {
+			first := c.Parsed().Sources[0]
+			squashes[first] = append(squashes[first], c)
+		}
+	}
+	return squashes
 }
 
 // earlierSquash returns the last squash of the branch that c squashes again, or nil. A forge then lists the old commits
