@@ -7,16 +7,25 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
 )
 
-const breakingWords = `breaking(?:[ _-]changes?)?`
+const (
+	breakingWords = `(?i:(?:breaking|backwards?[ -]incompatible)(?:[ _-]changes?)?)`
+	labelScope    = `(?: ?\([^()]*\))?`
+
+	// The forms of a label. Inside a sentence, a word in bold needs a capital or a colon.
+	leadingLabel = `^[\W\d_]*(?:` + breakingWords + labelScope + `[*_ ]*(?::|[-–—] )|BREAKING(?: CHANGES?)?\b)`
+	boldLabel    = `(?:\*\*|__)(?:(?:Breaking|BREAKING)(?i: changes?)?[.!]?|` + breakingWords + `:)(?:\*\*|__)`
+	bracketLabel = `[\[(][*_]*` + breakingWords + `[*_!]*(?:\)|\](?:[^(]|$))` // but no link
+	capitalLabel = ` BREAKING(?: CHANGES?)?:`
+)
 
 var (
 	breakingTitle = lazyregexp.New(`(?i)(^[\W_]*|(\band|&) )(breaking|(backwards?.)?incompatible)\b`)
-	denial        = lazyregexp.New(`(?i)^[\W_]*(none|nothing|n/a|not applicable|no|(there are )?no ` + breakingWords + `)[\W_]*$`)
+	breakingLabel = lazyregexp.New(leadingLabel + `|` + boldLabel + `|` + bracketLabel + `|` + capitalLabel)
+	denial        = lazyregexp.New(`(?i)^[\W_]*(none|nothing|n/a|not applicable|no|(there are )?no (known )?` + breakingWords + `)` +
+		`( so far| yet| known| expected| (in|for) this \w+)?[\W_]*$`)
 
-	// breakingLabel matches a note up to the end of a label: "Breaking:" or "BREAKING" at its start,
-	// and "**Breaking**", "[breaking]" or "(breaking change)" anywhere. A word in bold needs a capital.
-	breakingLabel = lazyregexp.New(`^[\W_]*(?:(?i:` + breakingWords + `)[*_ ]*:|BREAKING(?: CHANGES?)?\b)|` +
-		`(?:\*\*|__)(?:Breaking|BREAKING)(?i: changes?)?[:.!]?(?:\*\*|__)|[\[(][*_]*(?i:` + breakingWords + `)[*_!]*[\])]`)
+	entryStart = lazyregexp.New(`^\s*([-*+]|\d+\.) |^(\*\*|__)`) // a list item, or a line that starts in bold
+	comment    = lazyregexp.New(`(?s)<!--.*?-->`)
 )
 
 // IsBreakingTitle reports whether a heading is one for breaking changes.
@@ -31,27 +40,35 @@ func HasBreakingLabel(note string) bool {
 	return at != nil && !DeniesBreak(note[at[1]:])
 }
 
-// breakingEntry returns the first list item that is labeled as breaking, or "". A bare label is about
-// the indented lines below it, so without those it is left over from a template.
-func breakingEntry(lines []string) string {
+// breakingEntry returns the first entry in a part of a changelog that is labeled as breaking, or "".
+// A bare label is about the lines that belong to it, so without those it is left over from a template.
+func breakingEntry(part string) string {
+	lines := textLine.FindAllString(comment.ReplaceAllString(part, ""), -1)
 	for i, line := range lines {
-		if !listItem.MatchString(line) || !HasBreakingLabel(line) {
+		if !entryStart.MatchString(line) || !HasBreakingLabel(line) {
 			continue
 		}
-		isBare := !textLine.MatchString(breakingLabel.ReplaceAllString(line, ""))
-		hasDetails := i+1 < len(lines) && strings.HasPrefix(lines[i+1], " ") && !DeniesBreak(lines[i+1])
-		if !isBare || hasDetails {
+		text := breakingLabel.ReplaceAllString(line, "")
+		if !textLine.MatchString(text) && i+1 < len(lines) && belongsTo(line, lines[i+1]) {
+			text = lines[i+1]
+		}
+		if len(noteLines(text)) > 0 && !DeniesBreak(text) {
 			return strings.TrimSpace(line)
 		}
 	}
 	return ""
 }
 
+// belongsTo reports whether the line after a label is indented, or starts a list below a heading in bold.
+func belongsTo(label, next string) bool {
+	return strings.HasPrefix(next, " ") || !listItem.MatchString(label) && listItem.MatchString(next)
+}
+
 // UnreleasedBreak returns an entry or a heading below "Unreleased" that announces breaking changes,
 // or "". A heading without notes does not count, nor one with a note such as "None".
 func (l Log) UnreleasedBreak() string {
 	start, end := l.unreleasedPart()
-	if entry := breakingEntry(noteLines(l.text[start:end])); entry != "" {
+	if entry := breakingEntry(l.text[start:end]); entry != "" {
 		return entry
 	}
 	var inner []heading
