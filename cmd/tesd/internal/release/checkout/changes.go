@@ -54,7 +54,7 @@ func (c *Checkout) readChanges(ctx context.Context, bases *plan.Bases) (changes 
 		if err != nil {
 			return nil, err
 		}
-		exported, err := c.findExportedBreaks(ctx, bases.Workspace, next, planned)
+		exported, err := c.findExportedBreaks(bases.Workspace, next, planned)
 		return append(announced, exported...), err
 	}
 	if changes.Reverts, err = c.readFiles(ctx, bases.RevertDiffs(), git.DiffOptions{}); err != nil {
