@@ -1,10 +1,10 @@
 package plan
 
 import (
-	"maps"
 	"slices"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -13,36 +13,48 @@ import (
 
 // adviseLevels returns the level for an argument that releases each of some packages. It is the one
 // that the changes of the package and its group ask for, with any sign of a break counted as true.
-// A package is left out if no argument is harmless.
+// A package is left out if no argument is known to be harmless.
 func (p *Plan) adviseLevels(bases []*Base) map[*Base]intent.Level {
-	breaking := p.findBreaking(bases)
-	levels := make(map[*Base]intent.Level)
+	breaking, err := p.findBreaking(bases)
+	if err != nil {
+		return nil
+	}
+	levels := make(map[*Base]intent.Level) // also for the other members of their groups
 	for _, b := range bases {
-		group := p.Bases.members(b.VersionGroup)
-		level := intent.Patch
+		group, level := p.namedWith(b), intent.Patch
 		for _, member := range group {
 			for _, i := range p.asked[member] {
 				level = max(level, i.Level)
 			}
-		}
-		if breaking[b.VersionGroup] {
-			level = max(level, b.breakingLevel())
+			if breaking[member] {
+				level = max(level, member.breakingLevel())
+			}
 		}
 		if !slices.ContainsFunc(group, func(member *Base) bool { return p.needsDecision(member, level) }) {
-			levels[b] = level
+			for _, member := range group {
+				levels[member] = level
+			}
 		}
 	}
 	// A dependent follows a break by itself, and is then checked for peers and exported types.
 	breaks := func(b *Base) bool { return levels[b] >= b.breakingLevel() }
-	advised := maps.Clone(levels)
-	for b := range levels {
-		for _, d := range b.Dependencies {
-			if on := p.Bases.target(d); breaks(on) && !breaks(b) && d.MeansCheckout() {
-				delete(advised, b)
-			}
+	isOnBreak := func(d *workspace.Dependency) bool { return d.MeansCheckout() && breaks(p.Bases.target(d)) }
+	follows := func(b *Base) bool { return !breaks(b) && slices.ContainsFunc(b.Dependencies, isOnBreak) }
+	advised := make(map[*Base]intent.Level)
+	for _, b := range bases {
+		if levels[b] != intent.None && !slices.ContainsFunc(p.namedWith(b), follows) {
+			advised[b] = levels[b]
 		}
 	}
 	return advised
+}
+
+// namedWith returns the packages for which an argument for b decides.
+func (p *Plan) namedWith(b *Base) []*Base {
+	if b.VersionGroup.Linked {
+		return []*Base{b}
+	}
+	return p.Bases.members(b.VersionGroup)
 }
 
 // needsDecision reports whether an argument with a level would do more to a package than give it
@@ -63,26 +75,23 @@ func (b *Base) after(level intent.Level) (next version.Version) {
 	return next
 }
 
-// findBreaking returns those groups of some packages in which a patch would meet a sign of a break.
-// If the signs cannot be read, that is all of them.
-func (p *Plan) findBreaking(bases []*Base) map[*Group]bool {
+// findBreaking returns the packages whose patches would meet a sign of a break, if arguments
+// released some packages.
+func (p *Plan) findBreaking(named []*Base) (map[*Base]bool, error) {
 	patches := make(map[*Base]version.Version)
-	for _, b := range bases {
-		for _, member := range p.Bases.members(b.VersionGroup) {
+	for _, b := range named {
+		for _, member := range p.namedWith(b) {
 			if next := member.after(intent.Patch); member.looksCompatible(next) {
 				patches[member] = next
 			}
 		}
 	}
 	breaks, err := p.findBreaks(patches)
-	breaking := make(map[*Group]bool)
-	for b := range patches {
-		breaking[b.VersionGroup] = err != nil
-	}
+	breaking := make(map[*Base]bool)
 	for _, found := range breaks {
-		breaking[found.Base.VersionGroup] = true
+		breaking[found.Base] = true
 	}
-	return breaking
+	return breaking, err
 }
 
 // AdviseArguments returns the sorted arguments that release some packages, such as ui=patch and

@@ -124,10 +124,10 @@ func (ch *checker) checkLeavingRange() {
 // patchAdvice says how to give a package a patch, although its changes ask for more. That must not
 // hide a break.
 func (p *Plan) patchAdvice(b *Base) string {
-	switch {
-	case p.Bases.Changesets != nil && !p.Bases.NamePackages():
+	if p.Bases.Changesets != nil && !p.Bases.NamePackages() {
 		return "lower the changesets of " + b.ID
-	case p.findBreaking([]*Base{b})[b.VersionGroup]:
+	}
+	if breaking, err := p.findBreaking([]*Base{b}); err != nil || len(breaking) > 0 {
 		return "first revert what breaks the users of " + b.ID
 	}
 	return "pass " + phrase.ShellQuote(b.ID+"=patch")

@@ -1,10 +1,15 @@
 package plan_test
 
 import (
+	"fmt"
+	"io/fs"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
+	"github.com/tesd/tesd/internal/version"
 )
 
 // TestBreakBelowRaisedVersion checks that a version which somebody has raised by hand does not
@@ -130,15 +135,35 @@ func TestAdvisedArguments(t *testing.T) {
 			warning: `"tesd publish a=major"`,
 		},
 		{
+			name: "dependent of the group of a break", settings: "groups: [[a, b]]", packages: []string{"a 1.0.0", "b 1.0.0", "c 1.0.0 peer:b:^1.0.0"},
+			history: sinceTags("a@1.0.0 b@1.0.0 c@1.0.0", "a/x|"+announced, "c/x|"+plain), warning: `"tesd publish a=major"`,
+		},
+		{
+			name: "group of a dependent of a break", settings: "groups: [[b, c]]", packages: []string{"a 1.0.0", "b 1.0.0", "c 1.0.0 peer:a:^1.0.0"},
+			history: sinceTags("a@1.0.0 b@1.0.0 c@1.0.0", "a/x|"+announced, "b/x|"+plain), warning: `"tesd publish a=major"`,
+		},
+		{
+			name: "break of a linked package", packages: two, history: both(), files: map[string]string{".changeset/config.json": `{"linked": [["a", "b"]]}`},
+			adjustChanges: func(_ *plan.Bases, c *plan.Changes) {
+				c.Waiting = append(c.Waiting, intent.ParseChangeset(".changeset/x.md", []byte("---\nb: major\n---\nx")))
+			},
+			args: []string{"a=1.0.0"}, err: "with the arguments a=patch",
+		},
+		{
+			name: "signs that cannot be read", history: sinceTags("v1.0.0", "a/x|"+plain), warning: "lists all commits. If such titles",
+			adjustChanges: func(_ *plan.Bases, c *plan.Changes) {
+				c.FindBreaks = func(map[*plan.Base]version.Version, []*plan.Release) ([]plan.Break, error) {
+					return nil, fs.ErrPermission
+				}
+			},
+		},
+		{name: "first release of an alpha", packages: []string{"a 1.0.0-alpha.3"}, history: []string{"a/x|chore: x"}, warning: `"tesd publish a=1.0.0-alpha.3"`},
+		{name: "that advice", packages: []string{"a 1.0.0-alpha.3"}, history: []string{"a/x|chore: x"}, args: []string{"a=1.0.0-alpha.3"}, want: "v1.0.0-alpha.3"},
+		{
 			name: "pre-release", packages: []string{"a 1.0.0", "b 1.0.0-alpha.3"}, history: sinceTags("a@1.0.0 b@1.0.0-alpha.3", "a/x b/x|"+plain),
 			warning: `"tesd publish a=patch"`,
 		},
 		{name: "break on a maintenance branch", branch: "1.x", history: sinceTags("v1.0.0", "a/x|"+announced), warning: "lists all commits. If such titles"},
-		{
-			name: "many packages", packages: []string{"a 1.0.0", "b 1.0.0", "c 1.0.0", "d 1.0.0", "e 1.0.0"},
-			history: sinceTags("a@1.0.0 b@1.0.0 c@1.0.0 d@1.0.0 e@1.0.0", "a/x b/x c/x d/x e/x|"+plain),
-			warning: `"tesd publish a=patch b=patch c=patch" with your usual flags, or choose higher scopes. Such commits also change 2 more`,
-		},
 		{
 			name: "no patch of a break for an older line", branch: "1.x", history: sinceTags("v1.0.0", "a/x|feat!: x"),
 			want: "v2.0.0", refusal: "For a patch, first revert what breaks the users of a",
@@ -146,6 +171,34 @@ func TestAdvisedArguments(t *testing.T) {
 		{name: "own tag", history: sinceTags("v1.0.0"), args: []string{"1.0.0"}, err: "This branch has that release. If the index lacks it, run your command with the arguments a=patch"},
 		{name: "own tag below a feature", history: sinceTags("v1.0.0", "a/x|feat: x"), args: []string{"1.0.0"}, err: "with the arguments a=minor"},
 	})
+}
+
+// TestWarningOfManyTitles checks that the warning about titles without a type stays short, and that
+// its command releases what it names.
+func TestWarningOfManyTitles(t *testing.T) {
+	var s scenario
+	var tags, files []string
+	for i := range 30 {
+		name := fmt.Sprintf("package-%02d", i)
+		s.packages = append(s.packages, name+" 1.0.0")
+		tags = append(tags, name+"@1.0.0")
+		files = append(files, name+"/x")
+	}
+	s.history = sinceTags(strings.Join(tags, " "), slices.Repeat([]string{strings.Join(files, " ") + "|Tidy up"}, 10)...)
+
+	p, err := s.plan(t)
+
+	if err != nil {
+		t.Fatal(err)
+	}
+	warning := strings.Join(p.Warnings, "\n")
+	if len(warning) > 420 || !strings.Contains(warning, "27 more") {
+		t.Errorf("the warning of %d characters is too long, or does not count the rest: %s", len(warning), warning)
+	}
+	_, command, _ := strings.Cut(warning, `"tesd publish `)
+	command, _, _ = strings.Cut(command, `"`)
+	s.args, s.want = strings.Fields(command), "package-00@1.0.1 package-01@1.0.1 package-02@1.0.1"
+	checkPlans(t, []scenario{s})
 }
 
 // TestMajorOfWholeHistory checks that a package without a known release gets no major version from

@@ -156,7 +156,7 @@ func checkUnansweredStarts(all []Latest) error {
 	}
 	return Conflictf("the index gives no answer, so tesd cannot tell whether these are first versions: %s.\n"+
 		"If such a package has moved here, tag the commit that has the code of its last release, and push the tag.\n"+
-		"If it is new, state its version: in a Release-As footer, or with the arguments %s.",
+		"If it is new, state its version: in the manifest, in a Release-As footer, or with the arguments %s.",
 		phrase.AllOf(sortedSet(names)), phrase.ShellCommand(sortedSet(arguments)...))
 }
 

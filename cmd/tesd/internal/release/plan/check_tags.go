@@ -247,6 +247,9 @@ func (ch *checker) suggestFirstRelease() {
 		if isWaiting && !b.Excluded && !b.Private {
 			unreleased = append(unreleased, b)
 			first := version.Max(b.Declared.Final(), b.Parse("0.0.1"))
+			if b.Declared.IsPrerelease() && !IsDevelopment(b.Declared) && !hasOnlyZeros(b.Declared.Final()) {
+				first = b.Declared // advice must not end an alpha
+			}
 			arguments = append(arguments, b.ID+"="+first.String())
 		}
 	}

@@ -63,7 +63,7 @@ func (ch *checker) warnOfCommits() {
 	}
 	advice := `no conventional title, and will not start a release; "tesd plan --explain" lists all commits. `
 	if len(ch.Releases) == 0 { // otherwise arguments would replace what the other commits ask for
-		advice += adviseToRelease(ch.AdviseArguments(slices.Collect(maps.Keys(waiting))))
+		advice += ch.adviseToRelease(slices.Collect(maps.Keys(waiting)))
 	}
 	advice += `If such titles are normal here, set commits.types in ` + config.FileName + ` to {"*": patch}, or to {"*": none} if they need no release`
 	if unclear == 1 {
@@ -73,17 +73,19 @@ func (ch *checker) warnOfCommits() {
 	}
 }
 
-// adviseToRelease returns a sentence with a command that has the first few arguments, or "" for none.
-func adviseToRelease(arguments []string) string {
-	const limit = 3
+// adviseToRelease returns a sentence with a command that releases up to three of some packages, and
+// counts the rest. It returns "" if no argument is harmless.
+func (ch *checker) adviseToRelease(waiting []*Base) string {
+	arguments := ch.AdviseArguments(waiting)
 	if arguments == nil {
 		return ""
 	}
-	rest := ""
-	if len(arguments) > limit {
-		arguments, rest = arguments[:limit], fmt.Sprintf("Such commits also change %d more of the packages. ", len(arguments)-limit)
+	arguments = arguments[:min(3, len(arguments))]
+	advice := `To release now, run "` + phrase.Tesd("publish", arguments) + `" with your usual flags, or choose higher scopes. `
+	if rest := len(waiting) - len(arguments); rest > 0 {
+		advice += fmt.Sprintf("Such commits change %d more of the packages. ", rest)
 	}
-	return `To release now, run "` + phrase.Tesd("publish", arguments) + `" with your usual flags, or choose higher scopes. ` + rest
+	return advice
 }
 
 // countsFor returns the packages for which a commit counts, except those that the settings never release.
