@@ -75,7 +75,7 @@ func (s *site) path(name string) string { return filepath.Join(s.dir, name) }
 func (s *site) generations() []string   { return must(filepath.Glob(s.path("0*"))) }
 
 func (s *site) replay(until time.Time) (*archive.Replayed, error) {
-	return archive.Replay(s.t.Context(), s.dir, until, quiet)
+	return archive.Replay(s.t.Context(), s.dir, until)
 }
 
 func (s *site) edit(name string, change func([]byte) []byte) {
@@ -152,7 +152,7 @@ func TestDamage(t *testing.T) {
 			wantText(t, s.followerLog, c.want)
 
 			// The check advises moving the damaged generation away, which leaves an exact backup.
-			wantText(t, must(archive.Check(t.Context(), s.dir, quiet)).Problems, "000001 away")
+			wantText(t, must(archive.Check(t.Context(), s.dir)).Problems, "000001 away")
 			check(os.RemoveAll(s.path("000001")))
 			s.wantReplayEqualsCluster()
 		})
@@ -260,7 +260,7 @@ func TestRestorablePeriods(t *testing.T) {
 		s.followForSeveralGenerations()
 		check(s.stopFollower())
 		check(os.Remove(s.path("000003/base")))
-		periods := must(archive.Check(t.Context(), s.dir, quiet)).Restorable
+		periods := must(archive.Check(t.Context(), s.dir)).Restorable
 		if len(periods) != 2 {
 			t.Fatalf("got the periods %v, want one on each side of the gap", periods)
 		}
@@ -281,7 +281,7 @@ func TestRestorablePeriods(t *testing.T) {
 func TestOnlyDeletion(t *testing.T) {
 	withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
 		bringBack := func(id string) (*archive.Replayed, error) {
-			return archive.Replay(t.Context(), s.dir, toTheEnd, quiet, id)
+			return archive.Replay(t.Context(), s.dir, toTheEnd, id)
 		}
 		s.keep = time.Hour
 
@@ -344,11 +344,11 @@ func TestMissingGeneration(t *testing.T) {
 		s.keep = time.Hour
 		s.followForSeveralGenerations()
 		check(os.Remove(s.path("000002/base")))
-		if after := must(archive.Check(t.Context(), s.dir, quiet)).MissingAfter; after != nil {
+		if after := must(archive.Check(t.Context(), s.dir)).MissingAfter; after != nil {
 			t.Errorf("without a base, the check misses the generations after %v, want none", after)
 		}
 		check(os.RemoveAll(s.path("000002")))
-		wantText(t, must(archive.Check(t.Context(), s.dir, quiet)).MissingAfter, s.path("000001"))
+		wantText(t, must(archive.Check(t.Context(), s.dir)).MissingAfter, s.path("000001"))
 	})
 }
 
@@ -364,7 +364,7 @@ func TestZeroedEnd(t *testing.T) {
 			s.bumpEverySecond(2)
 			check(s.stopFollower())
 			s.edit("000001/000003.log", func(text []byte) []byte { return append(make([]byte, len(text)), ending...) })
-			if r := must(archive.Check(t.Context(), s.dir, quiet)); !r.EndsInZeros || r.Problems != nil {
+			if r := must(archive.Check(t.Context(), s.dir)); !r.EndsInZeros || r.Problems != nil {
 				t.Errorf("the check gives %+v, want EndsInZeros and no problem", r)
 			}
 
@@ -527,7 +527,7 @@ func TestPruningAfterRollback(t *testing.T) {
 		check(s.stopFollower())
 
 		wantText(t, s.followerLog, "Removed "+s.path("000002"))
-		r, err := archive.Replay(t.Context(), s.path("000001"), toTheEnd, quiet)
+		r, err := archive.Replay(t.Context(), s.path("000001"), toTheEnd)
 		if err != nil {
 			t.Fatalf("replaying the generation with the lost bump: %v; the follower said:\n%s", err, s.followerLog)
 		}
@@ -609,7 +609,7 @@ func TestGap(t *testing.T) {
 		}
 
 		// The first generation alone does not know the later versions, so an undo from it reports a problem.
-		alone := must(archive.Replay(t.Context(), s.path("000001"), inGap.Add(-3*time.Second), quiet))
+		alone := must(archive.Replay(t.Context(), s.path("000001"), inGap.Add(-3*time.Second)))
 		wantText(t, alone.Problems, "restore the whole directory")
 	})
 }
@@ -637,7 +637,7 @@ func TestForks(t *testing.T) {
 			if from != "the end" {
 				_, err := s.replay(toTheEnd)
 				wantError(t, err, client.ErrGap, "does not descend from "+s.path("000001"))
-				wantText(t, must(archive.Check(t.Context(), s.dir, quiet)).Forks, slices.Max(s.generations()))
+				wantText(t, must(archive.Check(t.Context(), s.dir)).Forks, slices.Max(s.generations()))
 				check(os.RemoveAll(s.path("000001")))
 			}
 			s.wantReplayEqualsCluster()
@@ -761,7 +761,7 @@ func TestStatus(t *testing.T) {
 // TestFormat1 checks that a directory that release 0.7.0 wrote still replays to the state hash that its cluster reported. In
 // that state, app is at 1.2.0. Never write its files again.
 func TestFormat1(t *testing.T) {
-	r := must(archive.Check(t.Context(), "testdata/format1", quiet))
+	r := must(archive.Check(t.Context(), "testdata/format1"))
 	registry, _ := r.View.Registry(client.DefaultRegistry)
 	if app, _ := registry.Entity("app"); !r.Proven || r.Problems != nil || app.CurrentVersion != "1.2.0" {
 		t.Errorf("got %+v with app %s, want a proven state with 1.2.0", r, app.CurrentVersion)
@@ -776,7 +776,7 @@ func FuzzReplay(f *testing.F) {
 	for _, repair := range []bool{false, true} {
 		f.Add(read("manifest"), read("base"), read("000002.log"), repair)
 	}
-	original := must(archive.Check(f.Context(), "testdata/format1", quiet))
+	original := must(archive.Check(f.Context(), "testdata/format1"))
 	reported := string(read("000001.log")) + string(read("000002.log")) // has the hash of every state in the log
 	f.Fuzz(func(t *testing.T, manifest, base, log []byte, repair bool) {
 		if repair {
@@ -787,11 +787,11 @@ func FuzzReplay(f *testing.F) {
 		for name, content := range map[string][]byte{"manifest": manifest, "base": base, "000001.log": log} {
 			check(os.WriteFile(filepath.Join(dir, name), content, 0o600))
 		}
-		r, err := archive.Check(t.Context(), dir, quiet)
+		r, err := archive.Check(t.Context(), dir)
 		if err == nil && !repair && !strings.Contains(reported, r.StateHash) {
 			t.Errorf("damage has changed the state: %+v", r)
 		}
-		if r, err := archive.Replay(t.Context(), dir, time.UnixMilli(original.View.Stamp()-1), quiet); err == nil {
+		if r, err := archive.Replay(t.Context(), dir, time.UnixMilli(original.View.Stamp()-1)); err == nil {
 			m := must(fsm.Restore(backupOf(r.View)))
 			must(r.Undo.Finish(m, "undone", 0))
 			must(fsm.Restore(backupOf(m.View())))

@@ -13,8 +13,8 @@ type Period struct {
 }
 
 // Check replays the newest generation, and verifies the checksums of all others. A fork is part of the result.
-func Check(ctx context.Context, dir string, progress Progress) (*Replayed, error) {
-	r, err := newReplay(ctx, dir, progress)
+func Check(ctx context.Context, dir string) (*Replayed, error) {
+	r, err := newReplay(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
@@ -24,7 +24,6 @@ func Check(ctx context.Context, dir string, progress Progress) (*Replayed, error
 	newest := r.all[len(r.all)-1]
 	hasBase := map[*generation]bool{newest: r.Generation == newest.path}
 	for i, g := range r.all[:len(r.all)-1] {
-		progress("Verifying %s.", g.path)
 		next := r.all[i+1]
 		if g.err == nil && g.sharesChain(next) && next.manifest.Previous != g.base.LogPosition {
 			r.MissingAfter = append(r.MissingAfter, g.path)

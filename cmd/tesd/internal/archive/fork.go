@@ -43,7 +43,7 @@ func (r *replay) compare(ctx context.Context, older, newer *generation) error {
 	if newer.err != nil {
 		return r.tolerate(undecided(newer.err))
 	}
-	p := &player{progress: r.progress}
+	p := &player{}
 	if err := cmp.Or(older.err, p.load(older)); err != nil {
 		return r.tolerateInOlder(older, undecided(err))
 	}

@@ -15,7 +15,6 @@ type player struct {
 	machine       *fsm.Machine
 	generation    *generation // the one that was loaded or played last
 	completeUntil int64
-	progress      Progress
 
 	// A hash that matches proves all states before it. So it also shows that an earlier mismatch was the fault of a node that
 	// had diverged.
@@ -34,12 +33,8 @@ type player struct {
 	cutCopied int64
 }
 
-// Progress is told what a replay is doing. It is called very often, so it should only remember its arguments.
-type Progress func(format string, args ...any)
-
 // load continues with the state of a base.
 func (p *player) load(g *generation) error {
-	p.progress("Loading the base of %s.", g.path)
 	m, err := g.loadBase()
 	if err != nil {
 		return err
@@ -77,7 +72,6 @@ func (p *player) play(ctx context.Context, g *generation) error {
 			}
 		}
 		p.confirm(l)
-		p.progress("Replaying %s, at index %d.", g.lastLog(), l.Index)
 		return ctx.Err()
 	})
 }

@@ -53,7 +53,7 @@ func (g *game) undoOnly() {
 // checkOnly takes back some registries of a cluster to a time, for which a full undo has kept the truth at cut.
 func (d *disaster) checkOnly(until time.Time, truths []truth, cut int) {
 	only := d.some(registryIDs(truths[cut].view))
-	r, err := archive.Replay(d.t.Context(), d.dir, until, quiet, only...)
+	r, err := archive.Replay(d.t.Context(), d.dir, until, only...)
 	if err != nil {
 		d.find("the undo of only %s has failed: %v", only, err)
 		return
@@ -71,7 +71,7 @@ func (d *disaster) checkRevival(truths []truth) {
 	}
 	id := pick(d.random, deleted...)
 	deletion := truths[slices.IndexFunc(truths, func(t truth) bool { return slices.Contains(t.view.DeletedRegistries(), id) })].view
-	r, err := archive.Replay(d.t.Context(), d.dir, time.Time{}, quiet, id)
+	r, err := archive.Replay(d.t.Context(), d.dir, time.Time{}, id)
 	isUncovered := errors.Is(err, client.ErrNotFound)
 	switch {
 	case isUncovered && time.Since(time.UnixMilli(deletion.Stamp())) > d.keep:

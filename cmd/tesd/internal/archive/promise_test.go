@@ -287,7 +287,7 @@ func (d *disaster) recover(truths []truth) fsm.View {
 	if strings.Contains(d.followerLog, "rolled back") || strings.Contains(d.followerLog, cluster.ForkedNote) {
 		d.find("the follower mistook the cluster for one that was rolled back:\n%s", d.followerLog)
 	}
-	last, err := archive.Check(d.t.Context(), d.dir, quiet)
+	last, err := archive.Check(d.t.Context(), d.dir)
 	if err != nil || !last.Proven || last.Problems != nil || last.Forks != nil {
 		d.find("the check has failed: %+v, %v", last, err)
 		return fsm.View{}
@@ -297,7 +297,7 @@ func (d *disaster) recover(truths []truth) fsm.View {
 	for range 3 {
 		chosen := pick(d.random, d.acks...)
 		until := chosen.at.Add(time.Millisecond)
-		r, err := archive.Replay(d.t.Context(), d.dir, until, quiet)
+		r, err := archive.Replay(d.t.Context(), d.dir, until)
 		if err == nil && last.EndsInZeros { // killFollower tore the last line, and all promises must still hold
 			r.Problems = slices.DeleteFunc(r.Problems, func(p string) bool { return strings.Contains(p, "ends in zeros") })
 		}

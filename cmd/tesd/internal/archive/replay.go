@@ -70,8 +70,7 @@ type Continued struct {
 // A replay is the work of [Replay] or [Check].
 type replay struct {
 	Replayed
-	progress Progress
-	all      []*generation // oldest first; never empty
+	all []*generation // oldest first; never empty
 }
 
 // Replay returns the last state in a directory or in one of its generations, or the state at a time unless until is zero. A
@@ -79,8 +78,8 @@ type replay struct {
 // damage to a base, a wrong hash, a fork and a time that the log does not cover are errors.
 //
 // If only names some registries, just those go back to the time. Without a time, each goes back to just before its deletion.
-func Replay(ctx context.Context, dir string, until time.Time, progress Progress, only ...string) (*Replayed, error) {
-	r, err := newReplay(ctx, dir, progress)
+func Replay(ctx context.Context, dir string, until time.Time, only ...string) (*Replayed, error) {
+	r, err := newReplay(ctx, dir)
 	if err != nil {
 		return nil, err
 	}
@@ -97,7 +96,7 @@ func Replay(ctx context.Context, dir string, until time.Time, progress Progress,
 	return &r.Replayed, nil
 }
 
-func newReplay(ctx context.Context, dir string, progress Progress) (*replay, error) {
+func newReplay(ctx context.Context, dir string) (*replay, error) {
 	all, err := listGenerations(dir)
 	switch {
 	case err != nil && !errors.Is(err, fs.ErrNotExist):
@@ -108,14 +107,14 @@ func newReplay(ctx context.Context, dir string, progress Progress) (*replay, err
 	default:
 		return nil, fail(client.ErrNotFound, `%s has no base; either "tesd backup --follow" has not stored one yet, or it writes another directory`, dir)
 	}
-	r := &replay{progress: progress, all: all}
+	r := &replay{all: all}
 	r.begins = all[0].base.Time
 	return r, r.compareChains(ctx)
 }
 
 // run replays the generation that has the state, and then all later ones for the undo.
 func (r *replay) run(ctx context.Context) error {
-	p := &player{progress: r.progress, until: r.Until, only: r.Only}
+	p := &player{until: r.Until, only: r.Only}
 	first, err := r.loadFirst(p)
 	if err != nil {
 		return err

@@ -275,7 +275,7 @@ func TestStatusWarnsOfTwoHistories(t *testing.T) {
 				wantFork := func(when string, want bool) {
 					t.Helper()
 					advanceTime(settle)
-					_, err := archive.Replay(t.Context(), s.dir, toTheEnd, quiet)
+					_, err := archive.Replay(t.Context(), s.dir, toTheEnd)
 					if warns := strings.Contains(s.warnings(), "more than one history"); warns != want || (err != nil) != want {
 						t.Fatalf("%s: the status warns: %v, and the replay returns %v; want two histories: %v", when, warns, err, want)
 					}

@@ -10,7 +10,6 @@ import (
 
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/cluster"
-	"github.com/tesd/tesd/cmd/tesd/internal/archive"
 	"github.com/tesd/tesd/fsm"
 )
 
@@ -22,8 +21,6 @@ type Options struct {
 	DataDir string // empty for a dry run, which writes nothing
 	NodeID  string
 	Peers   []cluster.Peer // including NodeID
-
-	Progress archive.Progress // may be nil
 
 	Freeze      bool
 	ResetClock  bool

@@ -43,9 +43,6 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	if err := o.check(); err != nil {
 		return nil, err
 	}
-	if o.Progress == nil {
-		o.Progress = func(string, ...any) {}
-	}
 	r := &Report{}
 	m, err := r.load(ctx, o)
 	if err != nil {
@@ -59,7 +56,6 @@ func Run(ctx context.Context, o Options) (*Report, error) {
 	}
 	r.View = m.View()
 	if o.DataDir != "" {
-		o.Progress("Writing and verifying the data directory.")
 		r.View, err = cluster.RestoreDir(o.DataDir, o.NodeID, o.Peers, m, nil)
 		if err != nil {
 			return nil, err
@@ -91,7 +87,7 @@ func (r *Report) load(ctx context.Context, o Options) (m *fsm.Machine, err error
 	if o.File != nil {
 		return readFile(o.Backup, o.File, "reading", blockfile.Temporary())
 	}
-	r.Log, err = archive.Replay(ctx, o.Backup, o.Until, o.Progress, o.Only...)
+	r.Log, err = archive.Replay(ctx, o.Backup, o.Until, o.Only...)
 	if err != nil {
 		return nil, err
 	}

@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"sync"
-	"sync/atomic"
 	"time"
 
 	"github.com/prometheus/common/model"
@@ -71,9 +69,9 @@ func followCluster(ctx context.Context, r *cli.Remote, dir string, baseEvery, ke
 // checkArchive verifies a continuous backup. maxAge may be 0.
 func checkArchive(ctx context.Context, r *cli.Remote, dir string, maxAge time.Duration) error {
 	began := time.Now() // the replay takes a while
-	progress, stop := showProgress(r.App)
-	replayed, err := archive.Check(ctx, dir, progress)
-	stop()
+	end := r.Progress().Start("verifying the backup")
+	replayed, err := archive.Check(ctx, dir)
+	end()
 	if err != nil {
 		return err
 	}
@@ -103,30 +101,6 @@ func checkArchive(ctx context.Context, r *cli.Remote, dir string, maxAge time.Du
 		return cli.NewError(cli.ExitUnavailable, "the age of the backup is unknown, because the cluster's clock is ahead of this machine's")
 	}
 	return nil
-}
-
-// showProgress prints the latest message every few seconds until stop is called. So quick work prints nothing.
-func showProgress(a *cli.App) (progress archive.Progress, stop func()) {
-	var latest atomic.Value
-	done := make(chan struct{})
-	var printing sync.WaitGroup
-	printing.Go(func() {
-		for {
-			select {
-			case <-time.After(3 * time.Second):
-			case <-done:
-				return
-			}
-			if message, ok := latest.Load().(string); ok {
-				a.Tell("%s\n", cli.Printable(message))
-			}
-		}
-	})
-	progress = func(format string, args ...any) { latest.Store(fmt.Sprintf(format, args...)) }
-	return progress, func() {
-		close(done)
-		printing.Wait()
-	}
 }
 
 func warnOfArchive(a *cli.App, r *archive.Replayed) {

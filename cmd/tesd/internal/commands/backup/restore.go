@@ -232,9 +232,7 @@ func runRestore(ctx context.Context, a *cli.App, o restore.Options) (*restore.Re
 		defer file.Close()
 		o.File = file
 	}
-	progress, stop := showProgress(a)
-	defer stop()
-	o.Progress = progress
+	defer a.Progress().Start("restoring the backup")()
 	return restore.Run(ctx, o)
 }
 
