@@ -173,20 +173,12 @@ func (m *Meter) width() int {
 	return m.Columns()
 }
 
-// status describes the newest step, as in "packing ui (12 of 30), also core, icons". Its oldest
-// task comes first, because that is the slowest. A narrow window keeps the count if it can.
+// status describes the newest step by its oldest task, which is the slowest. A narrow window keeps
+// the count if it can.
 func (m *Meter) status(width int) string {
 	step := m.running[len(m.running)-1].step
-	tasks := slices.DeleteFunc(slices.Clone(m.running), func(t *task) bool { return t.step != step })
+	oldest := m.running[slices.IndexFunc(m.running, func(t *task) bool { return t.step == step })]
 	count := step.count(step.ended + 1)
-	line := runewidth.Truncate(tasks[0].String(), max(1, width-len(count)), "…") + count
-	separator := ", also "
-	for _, t := range tasks[1:] {
-		if runewidth.StringWidth(line+separator+t.name) > width {
-			break
-		}
-		line += separator + t.name
-		separator = ", "
-	}
+	line := runewidth.Truncate(oldest.String(), max(1, width-len(count)), "…") + count
 	return runewidth.Truncate(line, width, "")
 }

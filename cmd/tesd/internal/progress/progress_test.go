@@ -136,7 +136,7 @@ func TestStatusLine(t *testing.T) {
 	endOuter := m.Start("pushing")
 	step := m.Step("packing", 3)
 	endCore, endUI := step.Start("core"), step.Start("u\x1bi")
-	s.want(t, "\npacking core (1 of 3), also u?i")
+	s.want(t, "\npacking core (1 of 3)")
 
 	fmt.Fprint(m, "a warning\n")
 	endCore()
@@ -154,7 +154,6 @@ func TestStatusLine(t *testing.T) {
 // TestNarrowWindow checks that the line leaves the last column free.
 func TestNarrowWindow(t *testing.T) {
 	for columns, want := range map[int]string{
-		40: "packing 日本語 (1 of 30), also core",
 		30: "packing 日本語 (1 of 30)",
 		22: "packing 日… (1 of 30)",
 		6:  "… (1 ",
