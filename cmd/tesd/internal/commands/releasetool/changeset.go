@@ -22,7 +22,8 @@ import (
 
 const changesetHelp = `Writes a new file into .changeset, and prints its path. The file gives each
 package a scope, which is major, minor, patch or none, and has a summary for the
-changelogs. Commit it with your change. A single package needs no name.
+changelogs. Commit it with your change. If the repository has only one package,
+the scope alone is enough.
 
 Without arguments, on a terminal, it asks for the scope of each package that has
 changed since the default branch and has no changeset yet, and for the summary.
@@ -62,7 +63,7 @@ func (o changesetOptions) run(ctx context.Context, a *cli.App, args []string) er
 	if err != nil {
 		return err
 	}
-	args, summary := options.Args, strings.TrimSpace(o.summary)
+	args, summary := options.Args, strings.TrimFunc(o.summary, isBlank)
 	stdin, _ := a.Stdin.(*os.File)
 	switch {
 	case o.empty && len(args) > 0:
@@ -92,6 +93,9 @@ func (o changesetOptions) run(ctx context.Context, a *cli.App, args []string) er
 	return a.Print(o.format, result, func(page *cli.Page) { page.Line("%s", result.Path) })
 }
 
+// isBlank reports whether a character leaves no mark in a changelog.
+func isBlank(r rune) bool { return unicode.IsSpace(r) || unicode.IsControl(r) }
+
 // relativeTo returns the way from a folder to a file, whose path must be absolute and without
 // symbolic links. If there is none, it returns that path.
 func relativeTo(dir, file string) string {
@@ -104,19 +108,25 @@ func relativeTo(dir, file string) string {
 // askForChangeset asks for the arguments, and for the summary unless it is given.
 func askForChangeset(ctx context.Context, a *cli.App, w *checkout.ChangesetWriter, summary string) (args []string, _ string, _ error) {
 	offered, err := w.Undescribed(ctx)
-	if err != nil {
+	switch {
+	case ctx.Err() != nil:
+		return nil, "", ctx.Err()
+	case err != nil:
 		a.TellWarning("cannot tell which packages have changed: " + err.Error())
-	}
-	if len(offered) > 0 {
+	case len(offered) == 0:
+		a.Tell("No changed package lacks a changeset.\n")
+	default:
 		a.Tell("Changed without a changeset: %s\n", cli.Printable(phrase.List(offered)))
-	} else {
-		offered = releasedPackages(w)
-		a.Tell("Found no change that lacks a changeset, so choose from all packages: %s\n", cli.Printable(phrase.List(offered)))
 	}
-	a.Tell("Answer major, minor, patch or none, or press Enter to skip a package.\n")
+	if len(offered) == 0 {
+		offered = releasedPackages(w)
+		a.Tell("Choose from all packages: %s\n", cli.Printable(phrase.List(offered)))
+	}
+	const scopeHint = "Answer major, minor, patch or none, or press Enter to skip a package."
+	a.Tell("%s\n", scopeHint)
 	in := bufio.NewReader(a.Stdin)
 	for _, id := range offered {
-		scope, err := ask(a, in, id, func(s string) bool { return s == "" || slices.Contains(changesetScopes(), s) })
+		scope, err := ask(a, in, id, scopeHint, isScopeAnswer)
 		if err != nil {
 			return nil, "", err
 		}
@@ -127,15 +137,20 @@ func askForChangeset(ctx context.Context, a *cli.App, w *checkout.ChangesetWrite
 	if args == nil {
 		return nil, "", errors.New(`no package was chosen. If no release is needed, run "tesd changeset --empty"`)
 	}
-	if summary == "" { // an arrow key leaves control characters in the line
-		summary, err = ask(a, in, "Summary", func(s string) bool { return s != "" && !strings.ContainsFunc(s, unicode.IsControl) })
+	if summary == "" {
+		summary, err = ask(a, in, "Summary", "Type one line of text, without tabs or arrow keys.", isSummaryAnswer)
 		return args, summary, err
 	}
 	return args, summary, nil
 }
 
-// ask repeats a question until its answer is valid.
-func ask(a *cli.App, in *bufio.Reader, question string, isValid func(string) bool) (string, error) {
+func isScopeAnswer(s string) bool { return s == "" || slices.Contains(changesetScopes(), s) }
+
+// isSummaryAnswer rejects control characters, which an arrow key leaves in the line.
+func isSummaryAnswer(s string) bool { return s != "" && !strings.ContainsFunc(s, unicode.IsControl) }
+
+// ask repeats a question, with a hint, until its answer is valid.
+func ask(a *cli.App, in *bufio.Reader, question, hint string, isValid func(string) bool) (string, error) {
 	for {
 		a.Tell("%s: ", cli.Printable(question))
 		line, err := a.Interruptible(func() ([]byte, error) { return in.ReadBytes('\n') })
@@ -149,6 +164,7 @@ func ask(a *cli.App, in *bufio.Reader, question string, isValid func(string) boo
 		if answer := strings.TrimSpace(string(line)); isValid(answer) {
 			return answer, nil
 		}
+		a.Tell("%s\n", hint)
 	}
 }
 

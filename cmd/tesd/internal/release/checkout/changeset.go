@@ -45,15 +45,18 @@ func OpenChangesets(ctx context.Context, o Options) (*ChangesetWriter, error) {
 }
 
 // Undescribed returns the packages that [CheckCoverage] would name in a pull request to the default
-// branch, once everything is committed. Without such a branch, it returns none.
+// branch, once everything is committed.
 func (w *ChangesetWriter) Undescribed(ctx context.Context) ([]string, error) {
 	c := w.checkout
 	if c.Repo == nil {
-		return nil, nil
+		return nil, errors.New("this is not a git repository")
 	}
 	branch, err := c.Branch(ctx)
-	if err != nil || len(branch.DefaultTips) == 0 {
+	if err != nil {
 		return nil, err
+	}
+	if len(branch.DefaultTips) == 0 {
+		return nil, errors.New("this clone lacks the default branch")
 	}
 	tip, err := c.Repo.Resolve(ctx, "refs/remotes/"+c.Repo.RemoteName()+"/"+branch.Default)
 	if err != nil {
@@ -79,6 +82,10 @@ func (w *ChangesetWriter) Undescribed(ctx context.Context) ([]string, error) {
 func (w *ChangesetWriter) ParseArguments(args []string) ([]intent.ChangesetLine, error) {
 	levels := make(map[*plan.Package]intent.Level)
 	for _, arg := range args {
+		// A group shares its version, but the summary belongs in the changelog of one member.
+		if group := w.Project.Whole(); len(group) > 1 && !strings.Contains(arg, "=") {
+			return nil, plan.Usagef("%q is not PACKAGE=SCOPE, such as %s=minor; the checkout has %s", arg, group[0], phrase.List(w.Project.Packages))
+		}
 		named, scope, err := w.Project.SplitArgument(arg)
 		if err != nil {
 			return nil, err
@@ -105,8 +112,8 @@ func (w *ChangesetWriter) ParseArguments(args []string) ([]intent.ChangesetLine,
 		return lines, nil
 	}
 	if len(excluded) < len(lines) { // Changesets refuses such a file too
-		return nil, plan.Usagef("the settings exclude %s from releases, and the release of the other packages would delete this changeset. "+
-			"Write one for each of the two sets", phrase.AllOf(excluded))
+		return nil, plan.Usagef("the settings exclude %s from releases, and a changeset cannot mix excluded and released packages. "+
+			"Name only the released ones, or write two changesets", phrase.AllOf(excluded))
 	}
 	w.checkout.Warnf("the settings exclude %s from releases, so the changeset stays until that changes", phrase.AllOf(excluded))
 	return lines, nil
