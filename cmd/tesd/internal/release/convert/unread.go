@@ -21,17 +21,12 @@ func (c *converter) listUnreadTools() {
 		c.listKeys("Nx", path.Join(dir, "project.json"), "release", "targets.nx-release-publish")
 		c.listKeys("Nx", path.Join(dir, "package.json"), "nx.release", "nx.targets.nx-release-publish")
 		c.listKeys("release-it", path.Join(dir, "package.json"), "release-it")
-		for _, extension := range settingsExtensions() {
+		for _, extension := range []string{"json", "yaml", "yml", "toml", "js", "cjs", "mjs", "ts"} {
 			c.listFile("release-it", path.Join(dir, ".release-it."+extension))
 		}
 		c.listKeys("cargo-release", path.Join(dir, "Cargo.toml"), "workspace.metadata.release", "package.metadata.release")
 		c.listFile("cargo-release", path.Join(dir, "release.toml"))
 	}
-}
-
-// settingsExtensions returns the formats in which the release tools for JavaScript take settings.
-func settingsExtensions() []string {
-	return []string{"json", "yaml", "yml", "toml", "js", "cjs", "mjs", "ts"}
 }
 
 // listKeys lists those of some dotted keys that a file has.

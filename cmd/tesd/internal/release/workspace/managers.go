@@ -30,9 +30,6 @@ type Manager struct {
 	// StagesFrom is its oldest version that can stage an upload, if it stages by itself.
 	StagesFrom string
 
-	// UploadsOwnDirectory is set if it uploads the folder in publishConfig.directory.
-	UploadsOwnDirectory bool
-
 	// isUsed reports whether a project asks for it. It is nil for the default of an ecosystem.
 	isUsed func(project) bool
 }
@@ -42,7 +39,7 @@ type Manager struct {
 func Managers() []Manager {
 	return []Manager{
 		{
-			Name: "pnpm", Ecosystem: NPM, StagesFrom: "11.3", UploadsOwnDirectory: true,
+			Name: "pnpm", Ecosystem: NPM, StagesFrom: "11.3",
 			LockFiles: []string{"pnpm-lock.yaml"}, SettingsFile: "pnpm-workspace.yaml",
 			InstallRecords: []string{"node_modules/.modules.yaml", "node_modules/.pnpm/lock.yaml"},
 			isUsed:         func(p project) bool { return p.asksFor("pnpm", "pnpm-workspace.yaml", "pnpm-lock.yaml") },
