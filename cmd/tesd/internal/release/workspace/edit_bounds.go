@@ -48,11 +48,8 @@ func (d *Dependency) raisedBound(s Standing, built string) string {
 	if built == "" || v.IsPrerelease() || d.On.Retracts(built) {
 		return d.Range
 	}
-	if d.IsBare {
-		lagsBehind := built == s.Released && v.Compare(d.On.Parse(s.Version)) > 0
-		if lagsBehind { // the member would not meet the bound
-			return ""
-		}
+	lagsBehind := built == s.Released && v.Compare(d.On.Parse(s.Version)) > 0
+	if d.IsBare && !lagsBehind { // otherwise the member would not meet the bound
 		return d.firstBound(built)
 	}
 	if !d.isForUsers() || !d.movableAt(s) || !d.raisable() || !d.startsBelow(fmt.Sprintf("%d.%d.0", v.Part(0), v.Part(1))) {
@@ -73,10 +70,10 @@ func (d *Dependency) isForUsers() bool {
 	return (d.Kind == Runtime || d.Kind == Optional || d.users != nil) && !d.build && !d.On.Private
 }
 
-// firstBound returns the range for a bare requirement, such as ">=1.2.0", or "" if it gets none.
+// firstBound returns the range for a bare requirement, such as ">=1.2.0", if it gets one.
 func (d *Dependency) firstBound(built string) string {
 	if !d.isForUsers() || d.remote || d.to.placeholder {
-		return ""
+		return d.Range
 	}
 	public, _, _ := strings.Cut(d.to.spellIfValid(built), "+") // a bound cannot have a local part
 	return ">=" + public

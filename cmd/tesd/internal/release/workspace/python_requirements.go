@@ -138,6 +138,7 @@ func (p *pythonProject) requirePoetry(table *manifest.Value, kind Kind) {
 		for _, v := range oneOrMany(entry) {
 			at := cmp.Or(v.Get("version"), v).Span
 			d := &Dependency{Kind: kind, syntax: ranges.Python, name: entry.Key.Text, Range: at.Text, at: at}
+			d.IsBare = at.Text == "*"
 			d.remote = v.Get("git") != nil || v.Get("url") != nil
 			if dir := v.Get("path"); dir != nil {
 				d.dir, d.linked = path.Join(p.member.dir, dir.Text), true
