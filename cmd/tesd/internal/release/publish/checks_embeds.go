@@ -30,7 +30,7 @@ func checkEmbeds(ctx context.Context, repo *git.Repo, d *decision) (err error) {
 		return nil
 	}
 	tree := "HEAD"
-	if d.awaitsPrepare() { // a dry run does not commit what prepare has written
+	if d.awaitsPrepare() { // what it has written is not committed yet
 		if tree, err = repo.PendingTree(ctx); err != nil {
 			return err
 		}

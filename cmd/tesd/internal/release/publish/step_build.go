@@ -10,7 +10,7 @@ func (a *attempt) build(ctx context.Context) error {
 	if a.reservation.committedByOther.Load() {
 		return nil
 	}
-	a.stage = &stage{checkout: a.checkout, decision: a.decision, aside: a.work.leftovers}
+	a.stage = &stage{checkout: a.checkout, aside: a.work.leftovers}
 	if _, err := a.stage.build(ctx, a.commands(), a.commit); err != nil {
 		return errors.Join(err, a.dropCommit(ctx))
 	}

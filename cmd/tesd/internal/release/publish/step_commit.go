@@ -28,7 +28,7 @@ func (a *attempt) makeCommit(ctx context.Context) error {
 	case a.work.edits.Needed:
 		err = a.buildCommit(ctx)
 	default:
-		a.commit = d.head()
+		a.commit, err = d.head(), checkPrepared(ctx, a.checkout.Repo, d)
 	}
 	if err != nil || d.state == history.StateNew {
 		return err
@@ -106,6 +106,9 @@ func (a *attempt) buildCommit(ctx context.Context) (err error) {
 		}
 	}
 	err = a.checkout.UndoLog().Commit(ctx, d.source(), edits, a.commands().prepare(ctx), func() (err error) {
+		if err := checkPrepared(ctx, c.Repo, d); err != nil {
+			return err
+		}
 		if edits.Optional {
 			if changes, err := c.Repo.Status(ctx); err != nil || len(changes) == 0 { // prepare has changed nothing either
 				a.commit = d.source()
