@@ -122,9 +122,7 @@ func (f needFinder) judge(needs []need) (unmet []need, err error) {
 			n.cause, n.version = f.judgeByReleases(n, known[n.member])
 		}
 		if n.cause != isMet {
-			// The build may correct a range, but it cannot add a member to the index.
-			lacksOnlyRange := (n.cause == isUnlisted || n.cause == isPrerelease) && !offer.IsAbsent()
-			n.mayBeMet = f.awaitsEvidence(n) || f.AwaitsArchives && n.HasHook && lacksOnlyRange
+			n.mayBeMet = f.awaitsEvidence(n)
 			unmet = append(unmet, n)
 		}
 	}
@@ -297,7 +295,7 @@ func (bs *Bases) usesPackageManager(b *Base) bool {
 // awaitsEvidence reports whether the archive or the index may yet show that a need is met. No index
 // has a final version that is as new as a pre-release of this run.
 func (f needFinder) awaitsEvidence(n need) bool {
-	if n.cause == isPrivate {
+	if n.cause == isPrivate || f.AwaitsArchives {
 		return n.HasHook && !n.IsPacked && f.usesPackageManager(n.dependent)
 	}
 	return f.Ask == nil && f.hasIndex(n) && !slices.Contains(f.newVersions(n.member), n.version)

@@ -28,7 +28,8 @@ func (c *uploadChecker) checkPlainCommands(ctx context.Context) error {
 // package whose users cannot get a member.
 func (c *uploadChecker) checkOwnCommands(ctx context.Context, noAnswer upload.NoAnswer) (err error) {
 	own := *c
-	if own.batch, err = c.observe(ctx, c.uploader.isOwnCommand); err != nil {
+	hasCommand := func(r *plan.Release) bool { return c.uploader.ownCommand(r) != nil }
+	if own.batch, err = c.observe(ctx, hasCommand); err != nil {
 		return err
 	}
 	if err := own.checkExisting(ctx, noAnswer); err != nil {

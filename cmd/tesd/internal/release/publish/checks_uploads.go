@@ -24,6 +24,8 @@ type uploadCheck struct {
 
 	needs    prerequisite
 	required []upload.Phase // a refusal stops the run, and so does a question that fails
+
+	isRepeated bool // it is made again after the build, which can change what it looks at
 }
 
 // A question is a check that can go on without the answer of an index. Only such a check has a
@@ -40,9 +42,8 @@ type question struct {
 type prerequisite int
 
 const (
-	thePlan     prerequisite = iota
-	theIndexes               // tesd does not know those of the user's command
-	theArchives              // and the indexes. Before the build, the manifests stand in for them
+	thePlan    prerequisite = iota
+	theIndexes              // tesd does not know those of the user's command
 )
 
 // uploadChecks says which check of the uploads is made in which phase, in this order. A dry run makes
@@ -65,7 +66,7 @@ func uploadChecks() []uploadCheck {
 			required: phases{proposed, planned, reserved, built, begun, released, snapshot},
 		},
 		{
-			run: (*uploadChecker).checkPlainCommands, needs: thePlan,
+			run: (*uploadChecker).checkPlainCommands, needs: thePlan, isRepeated: true,
 			required: phases{proposed, planned, reserved, built, begun, snapshot},
 		},
 		{
@@ -122,7 +123,7 @@ func uploadChecks() []uploadCheck {
 				run: (*uploadChecker).checkNeeds, ifAnswered: phases{proposed, built},
 				skipped: "skipping the check that the index has %s, which this release needs",
 			},
-			needs: theArchives, required: phases{planned, reserved, released, snapshot},
+			needs: theIndexes, isRepeated: true, required: phases{planned, reserved, released, snapshot},
 		},
 	}
 }
@@ -143,7 +144,7 @@ type uploadChecker struct {
 	archives    []upload.Archive // set once they are packed
 	isLoggedOut bool             // a dry run has said that a real one would stop for lack of credentials
 
-	awaitsArchives bool // the checks that need them are made now, and again once they are packed
+	awaitsBuild bool // some of the checks that are made now will be repeated
 }
 
 // checkUploads opens the uploads of a decision, and makes the checks that precede the build.
@@ -180,15 +181,15 @@ func (d *decision) uploadState() upload.State {
 
 // checkBeforeBuild makes all checks, with the manifests in place of the archives.
 func (c *uploadChecker) checkBeforeBuild(ctx context.Context) error {
-	c.awaitsArchives = c.state.Phase != upload.Proposed
+	c.awaitsBuild = c.state.Phase != upload.Proposed
 	return c.check(ctx, func(uploadCheck) bool { return true })
 }
 
-// checkArchives repeats the checks that need the archives.
-func (c *uploadChecker) checkArchives(ctx context.Context, archives []upload.Archive) error {
+// checkAfterBuild repeats the checks that the build or the archives can change.
+func (c *uploadChecker) checkAfterBuild(ctx context.Context, archives []upload.Archive) error {
 	c.archives = archives
-	c.awaitsArchives = false
-	return c.check(ctx, func(row uploadCheck) bool { return row.needs == theArchives })
+	c.awaitsBuild = false
+	return c.check(ctx, func(row uploadCheck) bool { return row.isRepeated })
 }
 
 // check makes those of the checks of its phase that are due, and returns the first error.
@@ -223,7 +224,7 @@ func (c *uploadChecker) reactionOf(ctx context.Context, row uploadCheck) upload.
 		if ctx.Err() != nil || !mayFail && !errors.Is(err, upload.ErrNoIndex) {
 			return err
 		}
-		if row.needs != theArchives || !c.awaitsArchives { // otherwise the repetition says it
+		if !row.isRepeated || !c.awaitsBuild { // otherwise the repetition says it
 			say(q.skipped+": %v", name, err)
 		}
 		return nil

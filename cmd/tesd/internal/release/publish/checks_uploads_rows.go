@@ -207,7 +207,7 @@ func (c *uploadChecker) checkNeeds(ctx context.Context, noAnswer upload.NoAnswer
 	var unanswered []error
 	var flags []string
 	e := plan.Evidence{
-		Packed: make(map[string]workspace.Packed), AwaitsArchives: c.awaitsArchives, TrustsKnown: c.state.Phase == upload.Proposed,
+		Packed: make(map[string]workspace.Packed), AwaitsArchives: c.awaitsBuild, TrustsKnown: c.state.Phase == upload.Proposed,
 		IsLoggedOut: c.isLoggedOut, IsRerun: c.state.Phase == upload.Reserved || c.state.Phase == upload.Built,
 	}
 	e.Ask = func(members []workspace.Artifact) map[string]workspace.Offer {

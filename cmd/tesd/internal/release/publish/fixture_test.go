@@ -180,8 +180,8 @@ func (f *fixture) decide(t *testing.T) *decision {
 }
 
 // uploader returns a user's command, which uploads nothing if it is empty.
-func (f *fixture) uploader(command string) userCommand {
-	return userCommand{checkout: f.checkout, args: strings.Fields(command)}
+func (f *fixture) uploader(command string) *userCommand {
+	return &userCommand{checkout: f.checkout, args: strings.Fields(command)}
 }
 
 func (f *fixture) output() string { return strings.Join(f.printed, "\n") }

@@ -262,7 +262,7 @@ func TestUploadSeesHigherVersionReleasedSinceThePlan(t *testing.T) {
 }
 
 // A turnTaker is a command that takes turns, as the package managers do.
-type turnTaker struct{ userCommand }
+type turnTaker struct{ *userCommand }
 
 func (turnTaker) takesTurns() bool { return true }
 

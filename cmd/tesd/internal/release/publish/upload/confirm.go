@@ -72,7 +72,8 @@ func (b *Batch) awaitListing(ctx context.Context, a *artifact) error {
 			cause := fmt.Errorf("%s has reported success, but after a minute %s does not list %s", a.tool(), a.destination, a.pkg)
 			return &RefusalError{errors.Join(cause, err), "If the address for uploads is outdated or leads to a page for signing in, " +
 				"correct that, and run the command again. " +
-				"If the index is only slow, run it again later. If it has the upload but does not list it, pass --accept-upload " + phrase.ShellQuote(a.pkg.String()) + "."}
+				"If the index is only slow, run it again later. " +
+				"If it has the upload but does not list it, pass --accept-upload " + phrase.ShellQuote(a.pkg.String()) + "."}
 		}
 		select {
 		case <-time.After(min(pause, time.Until(deadline)+time.Millisecond)):

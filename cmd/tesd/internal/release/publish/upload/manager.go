@@ -71,7 +71,7 @@ type manager interface {
 	rejection(ctx context.Context, to index, isNew func() bool) string
 
 	// rejectionIfNew is like rejection for the first upload of a package to the public index.
-	rejectionIfNew(ctx context.Context, s State) string
+	rejectionIfNew(ctx context.Context) string
 
 	// offer returns what the index has of the package. Unless the answer proves which final version
 	// is the latest, or that there is none, it returns an error. That is [ErrNoIndex] if the
@@ -145,7 +145,7 @@ func (target) rejection(context.Context, index, func() bool) string { return "" 
 
 func (target) runsHook(context.Context) bool { return false }
 
-func (target) rejectionIfNew(context.Context, State) string { return "" }
+func (target) rejectionIfNew(context.Context) string { return "" }
 
 func (target) followArchive(*archive.Archive) {}
 

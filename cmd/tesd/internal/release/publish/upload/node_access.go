@@ -26,14 +26,12 @@ func (p nodePackage) npmrcAccess() string {
 	return cmp.Or(in(p.settingsDir()), in(p.Root))
 }
 
-func (p nodePackage) rejectionIfNew(ctx context.Context, s State) string {
+// rejectionIfNew does not advise npm_config_access, which would change the access of the other
+// packages too.
+func (p nodePackage) rejectionIfNew(ctx context.Context) string {
 	if !p.lacksAccess(ctx) || p.npmrcAccess() != "" {
 		return ""
 	}
-	reason := "a new package with a scope needs an access, or the public index may restrict or refuse it.\n"
-	if s.isFixed() {
-		return reason + "Run the command again with npm_config_access=restricted in the environment, or with npm_config_access=public " +
-			"if everybody may see the whole release. That applies to every package whose manifest has no access."
-	}
-	return reason + `In its package.json, set publishConfig.access to "restricted", or to "public" if everybody may see it.`
+	return "a new package with a scope needs an access, or the public index may restrict or refuse it.\n" +
+		`In its package.json, set publishConfig.access to "restricted", or to "public" if everybody may see it.`
 }

@@ -20,7 +20,7 @@ func TestNewPackageNeedsAccess(t *testing.T) {
 	}{
 		"nothing says it":      {environ: isNew, wantRefusal: needsAccess},
 		"in a proposal":        {environ: isNew, isProposed: true, wantRefusal: needsAccess},
-		"after a merge":        {environ: isNew, isMerge: true, wantRefusal: "npm_config_access=restricted"},
+		"after a merge":        {environ: isNew, isMerge: true, wantRefusal: needsAccess},
 		"tagged, but unlisted": {environ: isNew, hasRelease: true, wantRefusal: needsAccess},
 
 		"the manifest":                  {environ: isNew, files: files{"package.json": publishing("access", "restricted")}},
@@ -28,6 +28,7 @@ func TestNewPackageNeedsAccess(t *testing.T) {
 		"the .npmrc":                    {environ: isNew, files: files{".npmrc": "access=public"}},
 		"the user's .npmrc":             {environ: isNew, files: files{"~/.npmrc": "access=public"}},
 		"the settings of pnpm":          {environ: isNew, files: files{"pnpm-workspace.yaml": "access: public"}},
+		"a release that has begun":      {environ: isNew, isSpent: true},
 		"a private index":               {environ: isNew, files: files{"package.json": publishing("registry", house)}},
 		"a listed package":              {environ: []string{`SAYS={"versions": ["0.9.0"]}`}},
 		"hidden from the proposing job": {environ: isNew, hasRelease: true, isProposed: true},

@@ -47,15 +47,16 @@ func (c *Checkout) plainCallIn(text, dir string, a workspace.Artifact, running [
 		switch {
 		case name != "" && !slices.Contains(running, target+":"+name):
 			_, args, _ := strings.Cut(call, " -- ")
-			script := scripts.Str("pre"+name) + "\n" + scripts.Str(name) + " " + args + "\n" + scripts.Str("post"+name)
-			if inner := c.plainCallIn(script, target, a, append(running, target+":"+name)); inner != "" {
-				return whole + "\n" + inner
+			for _, script := range []string{scripts.Str("pre" + name), scripts.Str(name) + " " + args, scripts.Str("post" + name)} {
+				if inner := c.plainCallIn(script, target, a, append(running, target+":"+name)); inner != "" {
+					return whole + "\n" + inner
+				}
 			}
 		case plainPublish.MatchString(call):
 			if target == a.Dir && !matches(`--dry-run( |=true|$)`, call) {
 				return whole
 			}
-		case !matches(`^(set [-+].*)?$`, call):
+		case !matches(`^(set [-+].*|npm run .*)?$`, call): // such a script is missing, or another member's
 			return ""
 		}
 	}
@@ -80,38 +81,31 @@ func targetOf(call, dir string, a workspace.Artifact) string {
 	return ""
 }
 
-// A plainNPM is npm as a plain command runs it, whichever package manager the workspace has.
-type plainNPM struct {
-	npm
-	dir string // has the same settings as the package
-}
-
-func (n plainNPM) index(ctx context.Context) (index, error) {
-	return n.indexOfNPM(ctx, command{dir: n.dir}), nil
+// leavesIndexOpen reports whether the command is plain, and npm gets the settings that tesd sees.
+func (u OwnUpload) leavesIndexOpen() bool {
+	call := u.Command.plainCall(u.Artifact)
+	return u.Ecosystem == workspace.NPM && call != "" && !matches(`(?i):registry|(user|global)config|prefix|scope[ =]|\bHOME=`, call)
 }
 
 // LocatePlain is like [Batch.Locate] for the uploads with a plain command. It accepts a package
 // without a statement, and one whose command chooses the index by itself.
 func (c *Checkout) LocatePlain(ctx context.Context, uploads []OwnUpload, s State) error {
+	uploads = slices.DeleteFunc(slices.Clone(uploads), func(u OwnUpload) bool { return !u.leavesIndexOpen() })
+	if _, err := exec.LookPath("npm"); err != nil || len(uploads) == 0 { // a job that only proposes may lack npm
+		return nil
+	}
+	tree := c.newWorkTree()
+	if err := tree.add(ctx, "."); err != nil {
+		return err
+	}
 	b := &Batch{State: s, checkout: c}
-	var tree *workTree
 	var refused []*artifact
 	bare := "" // the first folder without settings of its own, which answers for all of them
 	for _, u := range uploads {
-		call := u.Command.plainCall(u.Artifact)
-		if u.Ecosystem != workspace.NPM || call == "" || matches(`(?i):registry|(user|global)config|prefix|scope[ =]|\bHOME=`, call) {
-			continue
-		}
-		if _, err := exec.LookPath("npm"); err != nil { // as in a job that only proposes
-			return nil
-		}
-		if tree == nil {
-			tree = c.newWorkTree()
-			if err := tree.add(ctx, "."); err != nil {
-				return err
-			}
-		}
 		usual, err := c.manager(u.Artifact)
+		if err == nil && !s.isSpent() { // a file that cannot be read may have the statement
+			err = usual.checkSettings()
+		}
 		if err != nil {
 			return err
 		}
@@ -120,16 +114,18 @@ func (c *Checkout) LocatePlain(ctx context.Context, uploads []OwnUpload, s State
 		if len(a.statements) == 0 && len(c.OtherIndexes) == 0 {
 			continue
 		}
-		n := plainNPM{npm: npmHome().open(target{c, u.Artifact, workspace.Manager{Name: "npm"}}).(npm)}
-		if n.dir = n.settingsDir(); !c.has(n.dir, ".npmrc") {
-			bare = cmp.Or(bare, n.dir)
-			n.dir = bare
+		n := npmHome().open(target{c, u.Artifact, workspace.Manager{Name: "npm"}}).(npm)
+		dir := n.settingsDir()
+		if !c.has(dir, ".npmrc") {
+			bare = cmp.Or(bare, dir)
+			dir = bare
 		}
-		a.manager = n
-		b.locate(ctx, a)
+		a.manager, a.destination = n, n.indexOfNPM(ctx, command{dir: dir})
+		a.refusal = b.checkStated(a)
 		// The registry of a scope beats the flag --registry.
-		obeysCall := matches(`(?i)--reg|registry=`, call) && (a.destination.isGeneral || a.destination.isAt(n.ownRegistry()))
-		if a.refusal != nil && !errors.Is(a.refusal, errUnconfirmed) && !obeysCall {
+		obeysFlag := a.destination.isGeneral || a.destination.isAt(n.ownRegistry())
+		isChosen := obeysFlag && matches(`(?i)--reg|registry=`, u.Command.plainCall(u.Artifact))
+		if a.refusal != nil && !errors.Is(a.refusal, errUnconfirmed) && !isChosen {
 			refused = append(refused, a)
 		}
 	}

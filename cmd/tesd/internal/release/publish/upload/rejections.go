@@ -25,8 +25,8 @@ func (b *Batch) CheckRejections(ctx context.Context) error {
 			return b.isNew(ctx, a)
 		}
 		reason := a.rejection(ctx, a.destination, isNew)
-		if reason == "" && a.destination.public {
-			if ifNew := a.rejectionIfNew(ctx, b.State); ifNew != "" && isNew() && b.isFirstUpload(ctx, a) {
+		if reason == "" && a.destination.public && !b.isSpent() { // otherwise no commit could state it
+			if ifNew := a.rejectionIfNew(ctx); ifNew != "" && isNew() && b.isFirstUpload(ctx, a) {
 				reason = ifNew
 			}
 		}

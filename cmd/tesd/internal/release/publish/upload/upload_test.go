@@ -71,11 +71,14 @@ func (f *fixture) batch(environ []string, artifacts ...workspace.Artifact) *batc
 	return newBatch(f.T, filepath.Join(f.dir, "repo"), environ, packagesOf(artifacts))
 }
 
-// packagesOf returns packages each of which depends on the previous one.
+// packagesOf returns packages each of which depends on the previous one. They count as released,
+// because an index that keeps nothing could not confirm a first upload.
 func packagesOf(artifacts []workspace.Artifact) (packages []*upload.Package) {
 	var needs []string
 	for _, a := range artifacts {
-		packages = append(packages, &upload.Package{ID: a.Name, Version: a.Version, Dir: a.Dir, Artifacts: []workspace.Artifact{a}, Needs: needs})
+		packages = append(packages, &upload.Package{
+			ID: a.Name, Version: a.Version, Dir: a.Dir, Artifacts: []workspace.Artifact{a}, Needs: needs, HasRelease: true,
+		})
 		needs = []string{a.Name}
 	}
 	return packages
