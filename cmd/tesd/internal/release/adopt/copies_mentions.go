@@ -140,13 +140,19 @@ func (s *copySearch) findMentions(ctx context.Context) (mentions []mention, err 
 	for _, p := range s.Packages {
 		changelogs[p.Changelog.Path], changelogs[p.Changelog.Summary] = true, true
 	}
-	err = s.repo.Grep(ctx, pattern, nil, func(name string, number int, line string) {
+	skips := func(name string) bool {
 		pages, _ := changelog.SplitPage(name)
 		isNamedLikeChangelog := usualName.MatchString(path.Base(name)) && workspace.IsDocument(name)
 		hasNotes := changelogs[pages] || s.Changesets.Contains(name) || isNamedLikeChangelog
 		// The manifest of release-please goes away with that tool.
 		isSettings := slices.Contains([]string{".gitmodules", config.FileName, plan.ProposalFile, ".release-please-manifest.json"}, name)
-		isSkipped := hasNotes || isSettings || workspace.IsGenerated(name)
+		return hasNotes || isSettings || workspace.IsGenerated(name)
+	}
+	current, isSkipped := "", false // a fixture can have thousands of matches
+	err = s.repo.Grep(ctx, pattern, nil, func(name string, number int, line string) {
+		if name != current {
+			current, isSkipped = name, skips(name)
+		}
 		if !isSkipped && len(line) <= maxCopyLine && !historyMarker.MatchString(line) {
 			mentions = append(mentions, s.mentionsIn(name, number, strings.TrimPrefix(line, textfile.ByteOrderMark))...)
 		}
