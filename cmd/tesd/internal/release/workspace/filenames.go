@@ -66,8 +66,9 @@ func versionKey(base string) string {
 }
 
 // IsFromPackageManager reports whether a package manager writes a file of an archive, and not the
-// build.
-func IsFromPackageManager(name string) bool {
+// build. Only an npm package can bundle its dependencies.
+func IsFromPackageManager(ecosystem, name string) bool {
 	isLock := slices.Contains([]string{"Cargo.lock", "uv.lock", "poetry.lock", "npm-shrinkwrap.json"}, name)
-	return isLock || strings.HasPrefix(name, "node_modules/") || strings.Contains(name, ".egg-info/")
+	isBundled := ecosystem == NPM && strings.HasPrefix(name, "node_modules/")
+	return isLock || isBundled || strings.Contains(name, ".egg-info/")
 }

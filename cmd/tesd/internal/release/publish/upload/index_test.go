@@ -105,9 +105,17 @@ func TestCrateAwaitsScript(t *testing.T) {
 	if len(b.archives) != 1 || b.archives[0].Name != "tide-1.0.0.crate" {
 		t.Errorf("the inspected archives are %v", b.archives)
 	}
-	if err := b.upload(upload.Options{}); err != nil {
-		t.Fatal(err)
+
+	// Cargo packs again, so a file that a script adds in the meantime would go out.
+	writeFile(t, f.dir, "repo/p/shoal/login.toml", "made up")
+	writeFile(t, f.dir, "repo/p/tide/login.toml", "made up")
+	err := b.upload(upload.Options{})
+	for _, name := range []string{"shoal", "tide"} {
+		wantError(t, err, name+"@1.0.0: the crate has gained these files since tesd inspected it: login.toml.")
+		must(t, os.Remove(f.dir+"/repo/p/"+name+"/login.toml"))
 	}
+	must(t, b.Upload(t.Context(), packages[2], upload.Options{Uncommitted: true, Run: b.run}))
+	must(t, b.Upload(t.Context(), packages[3], upload.Options{Uncommitted: true, Run: b.run}))
 }
 
 // TestOldCargoUploadsWithoutInspection checks that with Cargo 1.89, a workspace is uploaded without being packed first.

@@ -19,8 +19,8 @@ import (
 // time, so they also are if a hook has run, and no source is newer than all of them.
 //
 // A cache restores files with old times, so a dry run could pass only because it has written them,
-// and its real run would fail. Each run that finds them current therefore leaves a "stamp" in the
-// folder of git. Until they change, its time counts in place of theirs.
+// and its real run would fail. A run that has written them therefore leaves a "stamp" in the folder
+// of git. For the same version, and until they change, its time counts in place of theirs.
 
 // checkBuild refuses ignored files that nothing is known to have built. The output of another job
 // looks just like an old one, so only the user can tell them apart.
@@ -28,9 +28,9 @@ func (b *Batch) checkBuild(ctx context.Context, i *inspection, dir string, o Pac
 	var names []string
 	var modified, written time.Time // the latest of each
 	isNew := false
-	for _, name := range distinct(i.packed) {
+	for _, name := range i.packed {
 		file := path.Join(dir, name)
-		if topmostIn(i.tree.ignored, file) == "" || workspace.IsFromPackageManager(name) {
+		if topmostIn(i.tree.ignored, file) == "" || workspace.IsFromPackageManager(i.artifact.Ecosystem, name) {
 			continue
 		}
 		fileModified, fileWritten, err := timesOf(i.tree.path(file))
@@ -46,10 +46,13 @@ func (b *Batch) checkBuild(ctx context.Context, i *inspection, dir string, o Pac
 	}
 	stamp := filepath.Join(i.tree.repos[0].GitDir, "tesd", "built", url.QueryEscape(i.artifact.Key()))
 	isAfterSources := func(t time.Time) bool { return !i.tree.lastEdit(i.artifact.pkg.Member).After(t) }
-	stamped, err := os.Stat(stamp)
+	version, _ := os.ReadFile(stamp) // without a stamp, a run is only stricter
+	stamped, _, _ := timesOf(stamp)
 	switch {
 	case isNew, !written.Before(o.Started):
-	case err == nil && !written.After(stamped.ModTime()) && isAfterSources(stamped.ModTime()):
+		os.MkdirAll(filepath.Dir(stamp), 0o777)
+		os.WriteFile(stamp, []byte(i.artifact.Version), 0o666)
+	case string(version) == i.artifact.Version && !written.After(stamped) && isAfterSources(stamped):
 	case i.artifact.runsHook(ctx) && isAfterSources(modified):
 	default:
 		advice := "Set publish.build in tesd.yaml to the script that builds them, or to false if an earlier step does"
@@ -58,10 +61,6 @@ func (b *Batch) checkBuild(ctx context.Context, i *inspection, dir string, o Pac
 		}
 		i.Refusals = append(i.Refusals, "the archive has files that git ignores and that this run has not built, so they may be outdated: "+
 			phrase.List(names)+". "+advice)
-		return
-	}
-	if os.MkdirAll(filepath.Dir(stamp), 0o777) == nil {
-		os.WriteFile(stamp, []byte(i.artifact.Version+"\n"), 0o666) // without it, the next run is only stricter
 	}
 }
 
@@ -113,6 +112,9 @@ func timesOf(name string) (modified, written time.Time, _ error) {
 	info, err := os.Stat(name)
 	if err != nil {
 		return modified, written, err
+	}
+	if info.Mode()&0o111 != 0 { // hooks often run "chmod +x", which looks like such a copy
+		return info.ModTime(), info.ModTime(), nil
 	}
 	return info.ModTime(), later(info.ModTime(), changedAt(name, info)), nil
 }

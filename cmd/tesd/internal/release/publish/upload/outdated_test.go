@@ -37,6 +37,7 @@ func openBuilt(t *testing.T, script string) *batch {
 func (b *batch) writeInYear(year int, name string) {
 	if _, err := os.Stat(filepath.Join(b.root, name)); err != nil {
 		b.write(files{name: "built"})
+		must(b.t, os.Chmod(filepath.Join(b.root, name), 0o644))
 	}
 	must(b.t, os.Chtimes(filepath.Join(b.root, name), time.Time{}, time.Date(year, 1, 1, 0, 0, 0, 0, time.UTC)))
 }
@@ -98,4 +99,29 @@ func TestCachedBuildIsCurrent(t *testing.T) {
 
 	must(t, os.Chtimes(filepath.Join(b.root, "a/a.ts"), time.Time{}, time.Now()))
 	wantError(t, b.packWithoutBuild(func() {}), outdated)
+}
+
+// TestEarlierBuildCountsOnlyForItsVersion checks that what one release has built does not pass in
+// the next, even if only the manifest has changed.
+func TestEarlierBuildCountsOnlyForItsVersion(t *testing.T) {
+	useFakeManagers(t)
+	b := openBuilt(t, "build")
+	must(t, b.packWithoutBuild(func() { b.writeInYear(2021, "a/dist/a.js") }))
+	must(t, b.packWithoutBuild(func() {}))
+
+	b.Packages[0].Artifacts[0].Version = "1.0.1"
+	b.write(files{"a/package.json": `{"name": "@co/a", "version": "1.0.1", "files": ["dist"]}`})
+
+	wantError(t, b.packWithoutBuild(func() {}), outdated)
+}
+
+// TestChmodIsNoBuild checks that an old program stays old if a hook only makes it executable.
+func TestChmodIsNoBuild(t *testing.T) {
+	useFakeManagers(t)
+	b := openBuilt(t, "prepack")
+	b.writeInYear(2022, "a/a.ts")
+
+	err := b.packWithoutBuild(func() { must(t, os.Chmod(filepath.Join(b.root, "a/dist/a.js"), 0o755)) })
+
+	wantError(t, err, outdated)
 }

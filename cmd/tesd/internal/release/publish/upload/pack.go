@@ -90,7 +90,7 @@ type uninspectedError struct {
 	artifacts []*artifact
 
 	// list returns the files that it would pack for one of them, from the folder of that one.
-	list func(ctx context.Context, a *artifact) ([]string, error)
+	list func(ctx context.Context, a *artifact, uncommitted bool) ([]string, error)
 }
 
 func (e *uninspectedError) Error() string { return e.reason }
@@ -189,7 +189,7 @@ func (b *Batch) packGroup(ctx context.Context, members []*artifact, o PackOption
 	if skipped, ok := errors.AsType[*uninspectedError](err); ok {
 		b.logf("%v, so tesd only checks the lists of files of %s", err, listPackages(skipped.artifacts))
 		for _, a := range skipped.artifacts {
-			if a.listed, err = skipped.list(ctx, a); err != nil {
+			if a.listed, err = skipped.list(ctx, a, o.Uncommitted); err != nil {
 				return packFailure(a.pkg, err)
 			}
 		}

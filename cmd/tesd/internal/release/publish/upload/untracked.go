@@ -20,20 +20,25 @@ import (
 // checkout.
 func (i *inspection) unnamedFiles(s selection) (unnamed []string) {
 	t := i.tree
-	var named, tracked, untracked []string
+	var named, tracked []string
 	for _, entry := range s.named {
 		named = append(named, path.Join(s.dir, entry))
 	}
 	originals := make(map[archive.Digest]bool)
-	for _, name := range distinct(i.packed) {
-		if file := path.Join(s.dir, name); t.isTracked(file) {
-			tracked = append(tracked, file)
-			originals[i.digests[name]] = true
-		} else if !isAbsent(t.path(file)) || i.keepsPath[name] && s.mayBeRemoved != nil && s.mayBeRemoved(name) {
-			untracked = append(untracked, name)
+	untracked := make(map[string]archive.Digest)
+	for _, contents := range i.contents {
+		mayBeRemoved := s.mayBeRemoved != nil && !contents.IsWheel()
+		for name, digest := range contents.Digests {
+			if file := path.Join(s.dir, name); t.isTracked(file) {
+				tracked = append(tracked, file)
+				originals[digest] = true
+			} else if !isAbsent(t.path(file)) || mayBeRemoved && s.mayBeRemoved(name) {
+				untracked[name] = digest
+			}
 		}
 	}
-	for _, name := range untracked {
+	slices.Sort(tracked)
+	for name, digest := range untracked {
 		file := path.Join(s.dir, name)
 		// A bundled dependency can be a link to another folder of the checkout.
 		if source := t.resolve(file); strings.HasPrefix(name, "node_modules/") && !strings.Contains(source, "node_modules") && filepath.IsLocal(source) {
@@ -44,11 +49,11 @@ func (i *inspection) unnamedFiles(s selection) (unnamed []string) {
 		case hasPath(named, file), hasPath(t.Generated, file):
 		case isEnvFile(file):
 			unnamed = append(unnamed, file)
-		case workspace.IsFromPackageManager(name) && file == path.Join(s.dir, name):
+		case workspace.IsFromPackageManager(i.artifact.Ecosystem, name) && file == path.Join(s.dir, name):
 		case document.MatchString(name) && isAbsent(t.path(file)): // hooks often lend the package a README
 		case slices.ContainsFunc(named, func(entry string) bool { return strings.HasPrefix(entry+"/", top+"/") }):
 		case isGenerated(file, t.Generated...):
-		case !declaresOneOf(file, tracked) && !originals[i.digests[name]] && !t.documentDigests()[i.digests[name]]:
+		case !declaresOneOf(file, tracked) && !originals[digest] && !t.documentDigests()[digest]:
 			unnamed = append(unnamed, file)
 		}
 	}

@@ -77,6 +77,7 @@ func TestUntrackedFilesNeedNames(t *testing.T) {
 		"a changed file":       {files: npm(`"files": ["lib"]`), built: files{"lib/a.js": "1"}},
 		"a new changelog":      {files: npm(`"files": ["lib"]`), built: files{"NEWS.md": "1"}, prepared: []string{"NEWS.md"}},
 		"in a crate":           {files: crate, built: files{"login.toml": "1"}, wantRefusal: readyLine + `["login.toml"]`},
+		"modules in a crate":   {files: crate, built: files{"node_modules/b/a.js": "1"}, wantRefusal: readyLine + `["node_modules"]`},
 		"what Cargo writes":    {files: crate, built: files{"Cargo.lock": "1"}, inArchive: files{"Cargo.toml.orig": "2"}},
 		"in a source archive":  {files: python, built: files{"login.toml": "1"}, wantRefusal: readyLine + `["login.toml"]`},
 		"what uv writes":       {files: python, built: files{"uv.lock": "1", "a.egg-info/PKG-INFO": "2"}},
@@ -106,7 +107,7 @@ func TestRemovedFilesNeedNames(t *testing.T) {
 func TestLinksAreFollowed(t *testing.T) {
 	useFakeManagers(t)
 	c := checkoutCase{flags: []string{"public"}, unpacked: []string{"shared"}, inArchive: files{"shared/a.rs": "1"}}
-	b := c.open(t, files{"a/Cargo.toml": cargoTOML, "shared/a.rs": "1", ".gitignore": "*.log", "Cargo.toml": "[workspace]\nmembers = ['a']"})
+	b := c.open(t, files{"a/Cargo.toml": cargoTOML + "include = ['shared/**']", "shared/a.rs": "1", ".gitignore": "*.log", "Cargo.toml": "[workspace]\nmembers = ['a']"})
 	must(t, os.Symlink("../shared", filepath.Join(b.root, "a/shared")))
 	b.commit(".")
 	b.write(files{"shared/old.log": "2"})
@@ -136,8 +137,21 @@ func TestPrivateKeysNeedTheirPaths(t *testing.T) {
 		},
 		"another key that starts alike": {files: files{"a.pem": key("two")}, built: inDist, wantRefusal: refusal + "dist/a.pem. "},
 		"written into a tracked file":   {files: files{"a.js": ""}, built: files{"a.js": key("one")}, wantRefusal: refusal + "a.js. "},
-		"no ready line has its path":    {built: files{"a.pem": key("one"), "b.js": "1"}, wantRefusal: readyLine + `["b.js"]`},
 	})
+}
+
+// TestReadyLineAllowsNoKey checks that the advice for unnamed files does not have the path of a key.
+func TestReadyLineAllowsNoKey(t *testing.T) {
+	useFakeManagers(t)
+	b := checkoutCase{flags: []string{"public"}}.open(t, files{"package.json": packageJSON})
+	must(t, b.Locate(t.Context()))
+	b.write(files{"a.pem": "-----BEGIN PRIVATE KEY-----\n" + strings.Repeat("M", 64)})
+
+	err := b.pack()
+
+	if wantError(t, err, "a private key"); err != nil && strings.Contains(err.Error(), readyLine) {
+		t.Errorf("got a ready line in %v", err)
+	}
 }
 
 // TestOtherManifestsNameIgnoredFiles checks the same for Cargo and for Python's build backends.

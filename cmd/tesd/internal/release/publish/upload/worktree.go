@@ -31,7 +31,7 @@ type workTree struct {
 
 	// [Batch.readWorkTree] sets these. Few releases need them, so each is computed at its first call.
 	documentDigests func() map[archive.Digest]bool
-	trackedKeys     func() ([]archive.Digest, error)
+	trackedKeys     func() ([]string, error)
 	lastEdits       func() map[string]time.Time
 }
 
@@ -43,7 +43,7 @@ func (c *Checkout) newWorkTree() *workTree {
 func (b *Batch) readWorkTree(ctx context.Context, o PackOptions) (*workTree, error) {
 	t := b.checkout.newWorkTree()
 	t.documentDigests = sync.OnceValue(t.readDocuments)
-	t.trackedKeys = sync.OnceValues(func() ([]archive.Digest, error) { return t.findKeys(ctx) })
+	t.trackedKeys = sync.OnceValues(func() ([]string, error) { return t.findKeys(ctx) })
 	t.lastEdits = sync.OnceValue(func() map[string]time.Time { return b.lastEdits(t, o.Owners) })
 	for _, file := range o.Prepared {
 		if !isEnvFile(file) {
@@ -174,8 +174,7 @@ func (t *workTree) resolve(file string) string {
 // topUntracked returns the highest folder around a file that has no tracked files, or else the file.
 func (t *workTree) topUntracked(file string) string {
 	for _, dir := range slices.Backward(foldersUp(path.Dir(file))) {
-		isLink := t.tracked[dir] && t.resolve(dir) != dir
-		if t.spellings[folded(dir)] == "" || isLink {
+		if t.spellings[folded(t.resolve(dir))] == "" {
 			return dir
 		}
 	}

@@ -16,6 +16,7 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -65,19 +66,21 @@ func IsArchive(file string) bool {
 	return ok
 }
 
+// A Digest is a SHA-256 hash.
+type Digest = [sha256.Size]byte
+
 // An Archive is what [Read] keeps of a file.
 type Archive struct {
 	Size  int64    // in bytes, compressed
 	Files []string // sorted, without links, and without the folder that encloses everything in a tar file
 
 	Digests map[string]Digest   // of each file
-	Keys    map[string][]Digest // by file; see [Keys]
+	Keys    map[string][]string // by file; see [Keys]
 
-	// Project is the folder that was packed. The caller can set it, so that [Archive.Inspect] can
-	// tell a module that was left out from that of a dependency.
+	// Project is the folder that was packed. [Archive.Inspect] needs it for a wheel, to tell a module
+	// that was left out from that of a dependency.
 	Project fs.FS
 
-	buffer      *bufio.Reader // for each file in turn
 	format      format
 	manifest    []byte
 	entryPoints []byte   // the file in which a wheel declares its programs
@@ -85,7 +88,7 @@ type Archive struct {
 }
 
 func newArchive() *Archive {
-	return &Archive{Digests: make(map[string]Digest), Keys: make(map[string][]Digest), buffer: NewKeyReader(nil)}
+	return &Archive{Digests: make(map[string]Digest), Keys: make(map[string][]string)}
 }
 
 // ReadLoose reads the files that an archive would have. The result has no manifest, so it is not
@@ -101,58 +104,51 @@ func ReadLoose(dir string, names []string) (*Archive, error) {
 			return nil, err
 		}
 	}
+	a.Files = slices.Sorted(maps.Keys(a.Digests))
 	return a, nil
 }
 
 // Read reads a whole archive, and verifies its checksums.
-func Read(ctx context.Context, file string) (_ *Archive, err error) {
-	a := newArchive()
-	a.format, _ = formatOf(file) // walk reports an unknown one
-	if a.Size, err = walk(ctx, file, a.add); err != nil {
-		return nil, err
-	}
-	if a.manifest == nil {
-		return nil, fmt.Errorf("the archive %s has no %s", filepath.Base(file), a.format.manifest)
-	}
-	slices.Sort(a.Files)
-	a.Files = slices.Compact(a.Files)
-	return a, nil
-}
-
-// walk visits the files of an archive, and returns its size.
-func walk(ctx context.Context, file string, visit visitor) (int64, error) {
+func Read(ctx context.Context, file string) (*Archive, error) {
 	format, ok := formatOf(file)
 	if !ok {
-		return 0, fmt.Errorf("%s is not a known kind of archive", filepath.Base(file))
+		return nil, fmt.Errorf("%s is not a known kind of archive", filepath.Base(file))
 	}
 	f, err := os.Open(file)
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	defer f.Close()
 	info, err := f.Stat()
 	if err != nil {
-		return 0, err
+		return nil, err
 	}
 	stop := context.AfterFunc(ctx, func() { f.Close() }) // interrupts a long read
 	defer stop()
 
-	err = format.walk(f, info.Size(), visit)
+	a := newArchive()
+	a.format, a.Size = format, info.Size()
+	err = format.walk(f, a.Size, a.add)
 	switch {
 	case ctx.Err() != nil:
-		return 0, context.Cause(ctx)
+		return nil, context.Cause(ctx)
 	case err != nil:
-		return 0, fmt.Errorf("the archive %s is damaged: %w", filepath.Base(file), err)
+		return nil, fmt.Errorf("the archive %s is damaged: %w", filepath.Base(file), err)
+	case a.manifest == nil:
+		return nil, fmt.Errorf("the archive %s has no %s", filepath.Base(file), format.manifest)
 	}
-	return info.Size(), nil
+	a.Files = slices.Sorted(maps.Keys(a.Digests))
+	return a, nil
 }
+
+// IsWheel reports whether the archive is a wheel, whose files need not have the paths of the project.
+func (a *Archive) IsWheel() bool { return a.format.extension == ".whl" }
 
 // Manifest returns the text of the manifest in the archive.
 func (a *Archive) Manifest() []byte { return a.manifest }
 
 // add is a [visitor].
 func (a *Archive) add(name string, size int64, content io.Reader) error {
-	a.Files = append(a.Files, name)
 	isManifest, _ := path.Match(a.format.manifest, name)
 	isEntryPoints, _ := path.Match("*.dist-info/entry_points.txt", name)
 	isKept := isManifest || isEntryPoints
@@ -165,8 +161,7 @@ func (a *Archive) add(name string, size int64, content io.Reader) error {
 	if isKept || size < maxPointerSize {
 		content = io.TeeReader(content, &kept)
 	}
-	a.buffer.Reset(content)
-	keys, err := Keys(a.buffer)
+	keys, err := Keys(content)
 	if keys != nil {
 		a.Keys[name] = keys
 	}

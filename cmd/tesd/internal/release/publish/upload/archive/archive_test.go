@@ -252,14 +252,14 @@ func TestModulesOfPrograms(t *testing.T) {
 	}
 }
 
-// TestKeys checks that a private key has one digest however it is written, and that a text without
+// TestKeys checks that a private key is found as the same however it is written, and that a text without
 // a body is no key.
 func TestKeys(t *testing.T) {
 	body := "M" + strings.Repeat("a/b+c", 13)[:63] + "\nlast==\n"
 	armor := func(label, body string) string {
 		return "-----BEGIN " + label + "-----\n" + body + "-----END " + label + "-----\n"
 	}
-	keysIn := func(text string) []archive.Digest {
+	keysIn := func(text string) []string {
 		a, err := read(t, "a.tgz", pack(t, "a.tgz", "package.json", "{}", "file", text))
 		if err != nil {
 			t.Fatal(err)
@@ -278,13 +278,14 @@ func TestKeys(t *testing.T) {
 		"in JSON":                 strings.ReplaceAll(strconv.Quote(key), "/", `\/`),
 		"in a source map":         strconv.Quote(strconv.Quote(key)),
 		"in joined strings":       strings.ReplaceAll(key, "\n", "\\n' +\n  '"),
-		"encrypted":               armor("RSA PRIVATE KEY", "Proc-Type: 4,ENCRYPTED\nDEK-Info: AES-128-CBC,00\n\n"+body),
+		"encrypted":               armor("RSA PRIVATE KEY", "Proc-Type: 4,ENCRYPTED\nDEK-Info: AES-128-CBC,00\n\nz"+body[1:]),
 		"of PGP":                  armor("PGP PRIVATE KEY BLOCK", "\n"+body),
-		"across the buffer's end": strings.Repeat(" ", 64<<10-40) + key + strings.Repeat(" ", 64<<10),
-		"where a round ends":      strings.Repeat(" ", 60<<10-15) + key + strings.Repeat(" ", 64<<10),
+		"across the buffer's end": strings.Repeat(" ", 4<<10-40) + key + strings.Repeat(" ", 64<<10),
+		"with a divided label":    strings.Repeat(" ", 4<<10-15) + key + strings.Repeat(" ", 64<<10),
+		"after a long line":       strings.Repeat("a", 1<<20) + key,
 	} {
 		if got := keysIn(text); !slices.Equal(got, want) {
-			t.Errorf("%s: got the keys %x, want %x", name, got, want)
+			t.Errorf("%s: got the keys %q, want %q", name, got, want)
 		}
 	}
 	for _, text := range []string{armor("PUBLIC KEY", body), armor("PRIVATE KEY", "${body}\n"), armor("PRIVATE KEY", "MIIE...\n")} {

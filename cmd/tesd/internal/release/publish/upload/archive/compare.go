@@ -1,11 +1,9 @@
 package archive
 
 import (
-	"bytes"
 	"context"
 	"crypto/sha256"
 	"encoding/json"
-	"io"
 	"maps"
 	"regexp"
 	"slices"
@@ -34,29 +32,17 @@ func Differences(ctx context.Context, ours, theirs string) (names []string, err 
 
 // fileDigests leaves out the files in which the packing tools describe the other files, themselves,
 // the commit, or the day's versions of the dependencies.
-func fileDigests(ctx context.Context, file string) (map[string]string, error) {
-	bookkeeping := regexp.MustCompile(`^(\.cargo_vcs_info\.json|Cargo\.lock|[^/]+\.dist-info/(RECORD|WHEEL)|.+\.egg-info/SOURCES\.txt)$`)
-	digests := make(map[string]string)
-	_, err := walk(ctx, file, func(name string, _ int64, content io.Reader) error {
-		if name == "package.json" {
-			content = withSortedKeys(content)
-		}
-		digest := sha256.New()
-		_, err := io.Copy(digest, content)
-		if !bookkeeping.MatchString(name) {
-			digests[name] = string(digest.Sum(nil))
-		}
-		return err
-	})
-	return digests, err
-}
-
-// withSortedKeys returns a JSON text in one form, and any other text as it is.
-func withSortedKeys(content io.Reader) io.Reader {
-	text, _ := io.ReadAll(io.LimitReader(content, maxManifestSize)) // the rest repeats an error
-	var value any
-	if json.Unmarshal(text, &value) == nil {
-		text, _ = json.Marshal(value) // it was JSON
+func fileDigests(ctx context.Context, file string) (map[string]Digest, error) {
+	a, err := Read(ctx, file)
+	if err != nil {
+		return nil, err
 	}
-	return io.MultiReader(bytes.NewReader(text), content)
+	var value any
+	if json.Unmarshal(a.manifest, &value) == nil { // only package.json is JSON
+		sorted, _ := json.Marshal(value)
+		a.Digests[a.format.manifest] = sha256.Sum256(sorted)
+	}
+	bookkeeping := regexp.MustCompile(`^(\.cargo_vcs_info\.json|Cargo\.lock|[^/]+\.dist-info/(RECORD|WHEEL)|.+\.egg-info/SOURCES\.txt)$`)
+	maps.DeleteFunc(a.Digests, func(name string, _ Digest) bool { return bookkeeping.MatchString(name) })
+	return a.Digests, nil
 }

@@ -30,13 +30,13 @@ func TestDifferences(t *testing.T) {
 		},
 		"the commit and the lock file of a crate": {
 			file:   "a.crate",
-			ours:   []string{".cargo_vcs_info.json", "1", "Cargo.lock", "1"},
-			theirs: []string{".cargo_vcs_info.json", "2", "Cargo.lock", "2"},
+			ours:   []string{"Cargo.toml", "[package]", ".cargo_vcs_info.json", "1", "Cargo.lock", "1"},
+			theirs: []string{"Cargo.toml", "[package]", ".cargo_vcs_info.json", "2", "Cargo.lock", "2"},
 		},
 		"the version of a build backend": {
 			file:   "a.whl",
-			ours:   []string{"a-1.dist-info/WHEEL", "1", "a-1.dist-info/RECORD", "1", "a/RECORD", "1"},
-			theirs: []string{"a-1.dist-info/WHEEL", "2", "a-1.dist-info/RECORD", "2", "a/RECORD", "2"},
+			ours:   []string{"a-1.dist-info/METADATA", "Name: a", "a-1.dist-info/WHEEL", "1", "a-1.dist-info/RECORD", "1", "a/RECORD", "1"},
+			theirs: []string{"a-1.dist-info/METADATA", "Name: a", "a-1.dist-info/WHEEL", "2", "a-1.dist-info/RECORD", "2", "a/RECORD", "2"},
 			want:   []string{"a/RECORD"},
 		},
 	} {

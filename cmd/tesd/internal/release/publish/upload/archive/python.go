@@ -86,9 +86,6 @@ func (a *Archive) installsFile(pattern string) bool {
 }
 
 func (a *Archive) projectHas(name string) bool {
-	if a.Project == nil {
-		return false
-	}
 	_, err := fs.Stat(a.Project, name)
 	return err == nil
 }
