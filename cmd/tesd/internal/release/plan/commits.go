@@ -7,7 +7,8 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
 )
 
-// Work holds the commits that are new to at least one package. The caller completes it in this order:
+// Work holds the commits that are new to at least one package, as far as they can affect a release.
+// The caller completes it in this order:
 //
 //	FindWork
 //	Diffs                     says whose files to read
@@ -57,20 +58,51 @@ func (bs *Bases) FindWork(forks map[string]Fork) (w *Work, err error) {
 		byCommit: make(map[*Commit]*workCommit),
 		pairs:    make(map[*Commit][]*pair), isOriginal: make(map[*Commit]bool),
 	}
+	var releasable []*cutoff
 	for _, b := range bs.List {
+		first := len(w.cutoffs)
 		w.addCutoffs(b, forks)
-	}
-	w.ancestry.walk(w.cutoffs, func(c *Commit, isAfter func(*cutoff) bool) {
-		if !c.Truncated {
-			w.byCommit[c] = &workCommit{Commit: c}
-			w.commits = append(w.commits, w.byCommit[c])
-			w.addPairs(c)
+		if slices.ContainsFunc(b.VersionGroup.Members, func(p *Package) bool { return !p.Excluded }) {
+			releasable = append(releasable, w.cutoffs[first:]...)
 		}
+	}
+	w.ancestry.walk(releasable, func(c *Commit, isAfter func(*cutoff) bool) {
+		w.add(c)
 		if len(c.Parents) == 0 {
 			err = cmp.Or(w.checkRoot(isAfter), err)
 		}
 	})
+	if len(releasable) < len(w.cutoffs) {
+		w.addCommitsOfExcluded()
+	}
 	return w, err
+}
+
+func (w *Work) add(c *Commit) {
+	if !c.Truncated && w.byCommit[c] == nil {
+		w.byCommit[c] = &workCommit{Commit: c}
+		w.commits = append(w.commits, w.byCommit[c])
+		w.addPairs(c)
+	}
+}
+
+// addCommitsOfExcluded adds commits that are new only to packages which are never released. Those
+// pile up forever, so it goes back only to where the other commits forked, and to what they revert.
+// A commit in between can have moved their files.
+func (w *Work) addCommitsOfExcluded() {
+	var starts []*cutoff
+	for _, c := range w.ancestry.Commits {
+		parent := w.ancestry.firstParent(c)
+		if (w.byCommit[c] != nil || w.isOriginal[c]) && w.byCommit[parent] == nil {
+			starts = append(starts, &cutoff{commits: []*Commit{parent}})
+		}
+	}
+	w.ancestry.walk(slices.Concat(starts, w.cutoffs), func(c *Commit, isAfter func(*cutoff) bool) {
+		if slices.ContainsFunc(starts, isAfter) && slices.ContainsFunc(w.cutoffs, isAfter) {
+			w.add(c)
+		}
+	})
+	slices.SortFunc(w.commits, func(a, b *workCommit) int { return newestFirst(a.Commit, b.Commit) })
 }
 
 // checkRoot returns an error if a shallow clone ends at a commit that is still new to a package, because its missing

@@ -408,6 +408,45 @@ func TestReleasesOnOtherBranches(t *testing.T) {
 	})
 }
 
+// TestHistoryOfExcludedPackages checks that a package which is never released makes a plan read no
+// older commits than the other packages can need. The explanation shows which ones it has read.
+func TestHistoryOfExcludedPackages(t *testing.T) {
+	const (
+		excluded = "tag: '{name}@{version}'\npackages: {b: {release: false}}"
+		leftOut  = " (b): the settings leave the package out"
+	)
+	two := []string{"a 1.0.0", "b 1.0.0"}
+	checkPlans(t, []scenario{
+		{
+			name: "it has no release", settings: excluded, packages: two,
+			history: []string{"b/x|fix: old", "tag a@1.0.0", "b/x|fix: new", "a/x|fix: x"},
+			want:    "a@1.0.1", explain: "commit 3 (a): patch; commit 2" + leftOut,
+		},
+		{
+			name: "its release is older", settings: excluded, packages: two,
+			history: []string{"tag b@1.0.0", "b/x|fix: old", "tag a@1.0.0", "a/x|fix: x"},
+			want:    "a@1.0.1", explain: "commit 2 (a): patch",
+		},
+		{
+			name: "a branch has forked before the release", settings: excluded, packages: two,
+			history: []string{
+				"b/x|fix: old", "on topic", "a/x|fix: x", "on main", "b/x|fix: meanwhile", "tag a@1.0.0", "merge topic",
+			},
+			want: "a@1.0.1", explain: "commit 3" + leftOut + "; commit 2 (a): patch",
+		},
+		{
+			name: "a released commit is reverted", settings: excluded, packages: two,
+			history: []string{"b/x|fix: old", "a/x|fix: x", "b/x|fix: meanwhile", "tag a@1.0.0", "revert 2"},
+			want:    "a@1.0.1", explain: "commit 4 (a): patch; commit 3" + leftOut,
+		},
+		{
+			name: "it shares a version with a package that is released", settings: excluded + "\ngroups: [[a, b]]", packages: two,
+			history: []string{"b/x|fix: old", "tag a@1.0.0", "a/x|fix: x"},
+			want:    "a@1.0.1", explain: "commit 2 (a): patch; commit 1" + leftOut,
+		},
+	})
+}
+
 // TestImportedRepositories checks that the commits and tags of a repository that was imported into the directory b count
 // only for the package b.
 //
