@@ -6,6 +6,7 @@ import (
 )
 
 // TestVariant checks that the first group is found among parentheses that mean something else.
+// It also guards the speed: \S stays as it is only if the pattern is not printed from its parsed form.
 func TestVariant(t *testing.T) {
 	for _, c := range []struct{ name, pattern, want string }{
 		{name: "one group", pattern: `tag: (\S+)`, want: `tag: (?:"(\S+)")`},
