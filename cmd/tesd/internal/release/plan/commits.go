@@ -27,6 +27,7 @@ type Work struct {
 
 	commits  []*workCommit // newest first
 	byCommit map[*Commit]*workCommit
+	missed   map[*Commit]bool // see [Work.findMissed]
 
 	pairs      map[*Commit][]*pair // by their revert, the likeliest first
 	isOriginal map[*Commit]bool    // a pair has the commit as an original, or a merge that brought it in
@@ -75,7 +76,25 @@ func (bs *Bases) FindWork(forks map[string]Fork) (w *Work, err error) {
 	if len(releasable) < len(w.cutoffs) {
 		w.addCommitsOfExcluded()
 	}
+	w.findMissed()
 	return w, err
+}
+
+// findMissed finds the released commits that an unreleased one lacks, because its branch forked
+// before them. They count for nothing, but one of them can have moved the folder that it changes.
+func (w *Work) findMissed() {
+	var forks []*cutoff
+	for _, c := range w.commits {
+		if parent := w.ancestry.firstParent(c.Commit); parent != nil && w.byCommit[parent] == nil {
+			forks = append(forks, &cutoff{commits: []*Commit{parent}})
+		}
+	}
+	w.missed = make(map[*Commit]bool)
+	w.ancestry.walk(forks, func(c *Commit, _ func(*cutoff) bool) {
+		if w.byCommit[c] == nil && len(c.Parents) == 1 && !c.Truncated {
+			w.missed[c] = true
+		}
+	})
 }
 
 func (w *Work) add(c *Commit) {
@@ -136,7 +155,8 @@ func (c *Commit) isUnderstood() bool { return c.hasChanges() && c.Parsed().Under
 func (w *Work) Diffs() []Diff {
 	diffs := make([]Diff, 0, len(w.commits))
 	for _, c := range w.ancestry.Commits {
-		if w.byCommit[c] != nil && c.hasChanges() || w.isOriginal[c] && !c.Truncated {
+		isChange := w.byCommit[c] != nil && c.hasChanges()
+		if isChange || w.missed[c] || w.isOriginal[c] && !c.Truncated {
 			diffs = append(diffs, c.Diff())
 		}
 	}
@@ -176,12 +196,15 @@ func (w *Work) Assign(files map[Diff][]FileChange, old OldFiles) error {
 func (w *Work) findPackages(files map[Diff][]FileChange, old OldFiles) {
 	layouts := map[*Import]*Layout{nil: w.Layout}
 	var moves []*Commit
-	for _, c := range w.commits {
+	for _, c := range w.ancestry.Commits {
+		if w.byCommit[c] == nil && !w.missed[c] {
+			continue
+		}
 		if layouts[c.imported] == nil {
 			layouts[c.imported] = importedLayout(w.bases.Project, c.imported)
 		}
-		if len(c.Parents) == 1 && layouts[c.imported].followMoves(c.Commit, files[c.Diff()]) {
-			moves = append(moves, c.Commit)
+		if len(c.Parents) == 1 && layouts[c.imported].followMoves(c, files[c.Diff()]) {
+			moves = append(moves, c)
 		}
 	}
 	contains := w.ancestry.containment(moves)
