@@ -51,7 +51,7 @@ func (p *project) unpack(tool string) (prepare string) {
 		p.tb.Fatal(err)
 	}
 	return "cd repo\n" + string(archive.Comment) + `printf '%s\n' node_modules .yarn target > .gitignore
-		git init -qb main; git add -A; git commit -qm 'feat!: start'
+		git init -qb main; git add -A; git commit -qm 'feat!: start' -m 'Release-As: 2.0.0'
 	`
 }
 
