@@ -105,7 +105,7 @@ for p in projects.values():
 //
 // A workspace has the packages p0 to p4. Only p0 has a fixed version at the start, 0.3.2.
 func TestTenReleases(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessMatrices(t)
 	for tool := range strings.SplitSeq(*workspaceTools, ",") {
 		for seed := range *workspaceSeeds {
 			t.Run(fmt.Sprint(tool, "/", seed), func(t *testing.T) {

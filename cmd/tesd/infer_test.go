@@ -1,7 +1,6 @@
 package main
 
 import (
-	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -47,25 +46,11 @@ func (s checkoutScript) inCopy(do func()) {
 	s.Check(os.RemoveAll(dir))
 }
 
-// An initSample says how many more commands of a script are compared with "tesd init".
-type initSample struct{ left int }
-
-// newInitSample returns the sample for a script in dir. It is empty unless TESD_TEST_INIT is set. A comparison costs five times
-// as much as its command, so only the full run and the scripts about inference compare every one. Others compare their first.
-func newInitSample(dir string) *initSample {
-	switch {
-	case os.Getenv("TESD_TEST_INIT") == "":
-		return &initSample{}
-	case testenv.Full() || dir == "testdata/infer":
-		return &initSample{left: math.MaxInt}
-	}
-	return &initSample{left: 1}
-}
-
-// isDueForInit reports whether a command belongs to the script's [initSample], and counts it if so.
+// isDueForInit reports whether a command is compared with "tesd init". A comparison costs five times
+// as much as its command, so it takes TESD_TEST_INIT=1, as in the full run.
 func (s checkoutScript) isDueForInit(args []string) bool {
-	sample, _ := s.Value("init").(*initSample) // the scripts of TestUpload have none
-	if sample == nil || sample.left == 0 || !slices.Contains([]string{"plan", "publish"}, args[0]) {
+	isWanted, _ := s.Value("init").(bool) // it is not set in the scripts of TestUpload
+	if !isWanted || !slices.Contains([]string{"plan", "publish"}, args[0]) {
 		return false
 	}
 	if _, err := os.Stat(s.MkAbs(".git/HEAD")); err != nil {
@@ -74,7 +59,6 @@ func (s checkoutScript) isDueForInit(args []string) bool {
 	if settings, _ := os.ReadFile(s.MkAbs("tesd.yaml")); strings.Contains(string(settings), "infer: false") {
 		return false
 	}
-	sample.left--
 	return true
 }
 

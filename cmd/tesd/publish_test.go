@@ -83,7 +83,7 @@ func runCheckoutScripts(t *testing.T, dir string) {
 			skipUnlessInSample(tb)
 			e.Vars = append(e.Vars, gitEnviron()...)
 			e.Setenv("TESD_ENDPOINTS", clienttest.New(tb).URL)
-			e.Values["init"] = newInitSample(dir)
+			e.Values["init"] = os.Getenv("TESD_TEST_INIT") != ""
 			e.Setenv("TESD_REGISTRY", "ui")
 			e.Setenv("TESD", commandName)
 			e.Setenv("LEVEL11", newNodeAtLevel(tb, 11, time.Now))

@@ -13,7 +13,7 @@ import (
 //
 // Each workspace has the root shore, the library kelp, and the member vault, which is private.
 func TestScaffoldsUploadAsTheirTools(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessMatrices(t)
 	t.Parallel()
 	const (
 		uvMembers = `; uv init --lib p/kelp; uv init --bare p/vault

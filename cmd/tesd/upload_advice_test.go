@@ -18,7 +18,7 @@ const startWithFix = `git init -qb main; git add -A; git commit -qm 'chore: star
 // TestIndexOfUV checks, with the real uv, that a package reaches the private index of its settings
 // or is refused. After a refusal, each way out must send the package to the intended index.
 func TestIndexOfUV(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessMatrices(t)
 	testenv.Need(t, "uv")
 	t.Parallel()
 	// The user's default stands for the public index. The function entry prints the private one.

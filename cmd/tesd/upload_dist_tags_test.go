@@ -42,7 +42,7 @@ func recordDistTags(t *testing.T, index *indextest.Index) func() map[string]stri
 // final version, a candidate and a hotfix their dist-tags. A tool that does not take them from the
 // environment is refused, and the test types the advice into a shell.
 func TestDistTagsOfOwnCommand(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessMatrices(t)
 	t.Parallel()
 	const (
 		setUp = `mkdir repo; cd repo; touch $CODE tesd.yaml; printf '%s\n' .yarn node_modules > .gitignore

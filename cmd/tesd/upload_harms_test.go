@@ -51,7 +51,7 @@ include = ["oak/ignored/*"]' pyproject.toml; rm pyproject.toml.ignored`
 // TestProvenanceByHand checks that a release which cannot be signed stops before it uses a version,
 // and that the advised variable lets each package manager upload it.
 func TestProvenanceByHand(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessMatrices(t)
 	t.Parallel()
 	for _, tool := range []string{"npm", "pnpm", "yarn"} {
 		t.Run(tool, func(t *testing.T) {

@@ -71,7 +71,7 @@ func servePage(index *indextest.Index, name, page string) (uploads <-chan string
 // TestAnswersOfRealIndexes checks, with the real package managers, that tesd understands what an index
 // has, whatever the settings and the machine. The project has the tag v1.0.0, and releases oak 1.0.1.
 func TestAnswersOfRealIndexes(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessMatrices(t)
 	t.Parallel()
 	const (
 		ignores     = "oak@1.0.1 would ignore oak@3.0.0"
@@ -222,7 +222,7 @@ func TestCrateWithMissingSibling(t *testing.T) {
 // TestLatestOfRealIndexes checks that a release does not ignore a higher version in the index, even
 // if the question for it fails. uv and Cargo ask that question with a command of its own.
 func TestLatestOfRealIndexes(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessMatrices(t)
 	t.Parallel()
 	for tool, question := range map[string]string{"cargo": "add*", "uv": "*--resolution=highest*"} {
 		t.Run(tool, func(t *testing.T) {

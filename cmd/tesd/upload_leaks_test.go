@@ -76,7 +76,7 @@ const inRepo = `refuse() { if tesd publish "$@" 2> ../said; then exit 1; fi; cat
 // TestIndexMustBeStated checks, with each real package manager, that an index gets no request until
 // somebody has named it, and that each advice works as a shell reads it.
 func TestIndexMustBeStated(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessMatrices(t)
 	t.Parallel()
 	for tool, m := range realManagers() {
 		t.Run(tool, func(t *testing.T) {
@@ -138,7 +138,7 @@ func TestTwoIndexes(t *testing.T) {
 // TestIgnoredFilesNeedNames checks, with the real package managers that pack what git ignores, that
 // the advised line admits the file of the build, but not the secret that lay there before.
 func TestIgnoredFilesNeedNames(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessMatrices(t)
 	t.Parallel()
 	for tool, m := range realManagers() {
 		if m.packsAll == "" {

@@ -21,7 +21,7 @@ func (p *project) useProgram(tool, program string) {
 // TestReleasesWithOldestAndNewestNPM checks that a package gets its first three releases. Up to
 // version 10.7, npm prints the only version of a package without the brackets of a list.
 func TestReleasesWithOldestAndNewestNPM(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessMatrices(t)
 	t.Parallel()
 	index := indextest.SharedNPM(t)
 	for _, program := range []string{"npm9", "npm"} {

@@ -116,7 +116,7 @@ func projectWithFailingNPM(t *testing.T) *project {
 // TestFailingIndexes checks that tesd sees through each real package manager when an index fails, and
 // stops at its first question. TestRealPackageManagers in package upload covers the later ones.
 func TestFailingIndexes(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessMatrices(t)
 	t.Parallel()
 	faults := map[string]func(http.ResponseWriter){
 		"401": func(w http.ResponseWriter) { http.Error(w, "{}", http.StatusUnauthorized) },

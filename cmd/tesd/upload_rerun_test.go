@@ -10,7 +10,7 @@ import (
 // TestRerunWithRealTools checks, with each real package manager, that a rerun in a fresh clone
 // recognizes the uploads of a failed run, although no cluster has recorded them.
 func TestRerunWithRealTools(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessMatrices(t)
 	t.Parallel()
 	npm := indextest.SharedNPM(t)
 	for tool, c := range map[string]struct {

@@ -91,7 +91,7 @@ func (p *project) getenv(name string) (value string) {
 // TestUploadStartsFewProcesses checks that packages share their look-ups, their packing and the
 // questions about their settings. Starting the package managers takes most of a release's time.
 func TestUploadStartsFewProcesses(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessMatrices(t)
 	t.Parallel()
 	for _, c := range []struct {
 		name  string

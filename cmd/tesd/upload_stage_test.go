@@ -57,7 +57,7 @@ func approvalOrder(specs ...string) string {
 // TestStagedReleases checks, with each real package manager, that releases are staged once and in order, and that a user
 // can install them only after the approval.
 func TestStagedReleases(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessMatrices(t)
 	t.Parallel()
 	gitea, newIndex := forgetest.StartGitea(t), indextest.SharedNPM(t)
 	for _, tool := range []string{"npm", "pnpm", "yarn", "bun"} {
@@ -97,7 +97,7 @@ func TestStagedReleases(t *testing.T) {
 // TestStagingWithoutList checks that a job stops before its push if the index cannot stage. A job that merely may not list
 // the stages goes on, and never takes a refusal for its own upload.
 func TestStagingWithoutList(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessMatrices(t)
 	t.Parallel()
 	for _, tool := range []string{"npm", "pnpm", "yarn"} {
 		t.Run(tool, func(t *testing.T) {

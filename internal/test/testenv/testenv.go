@@ -64,6 +64,16 @@ func SkipUnlessLong(t testing.TB) {
 	}
 }
 
+// SkipUnlessMatrices skips a test that tries many cases with the real package managers. It belongs
+// to the long run, but .ci/run leaves it out with TESD_TEST_MATRICES=0 if no change can affect it.
+func SkipUnlessMatrices(t testing.TB) {
+	t.Helper()
+	SkipUnlessLong(t)
+	if os.Getenv("TESD_TEST_MATRICES") == "0" && !Full() {
+		t.Skip("a matrix of package managers; set TESD_TEST_MATRICES=1")
+	}
+}
+
 // SkipUnlessFull skips a test, except in a full run.
 func SkipUnlessFull(t testing.TB) {
 	t.Helper()

@@ -99,7 +99,7 @@ func TestDestinationOfPoetry(t *testing.T) {
 // that receives the upload. The real tools choose between up to two registries, and need not agree,
 // so a case does not say which one wins.
 func TestNamedRegistryGetsTheUpload(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessMatrices(t)
 	t.Parallel()
 	// The registries are the folders "member", "scope" and "own" of one server, whose address replaces URL.
 	const (

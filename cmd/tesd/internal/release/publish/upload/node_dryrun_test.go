@@ -19,7 +19,7 @@ import (
 // that the question sends no request, runs no hook and needs no input, and that tesd understands
 // the answer. It also checks that tesd leaves the older versions of pnpm alone.
 func TestDryRunIsHarmless(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessMatrices(t)
 	// pnpm only exchanges a token that is meant for the registry.
 	idToken := "e30." + base64.RawURLEncoding.EncodeToString([]byte(`{"aud": "npm:127.0.0.1"}`)) + ".x"
 	for _, c := range []struct {

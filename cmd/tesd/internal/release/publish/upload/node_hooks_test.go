@@ -17,7 +17,7 @@ import (
 // TestHooks checks that an upload by tesd runs the same lifecycle scripts, in the same order, as the package manager's own publish
 // command. That command uploads 1.0.0 to give the expected log, and tesd then uploads 1.0.1.
 func TestHooks(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessMatrices(t)
 	t.Parallel()
 	for tool, c := range map[string]struct{ lockFile, dir, publish string }{
 		"npm":  {"package-lock.json", "member", "npm publish"},

@@ -22,7 +22,7 @@ func (f *fixture) rerun(isAccepted bool) (*batch, error) {
 // TestRerunComparesFiles checks with each real package manager that a rerun recognizes its own
 // upload in an index that needs a login, and doubts one with other files until a person accepts it.
 func TestRerunComparesFiles(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessMatrices(t)
 	t.Parallel()
 	npm := indextest.SharedNPM(t)
 	for tool, start := range map[string]func(testing.TB) *indextest.Index{

@@ -21,7 +21,7 @@ import (
 // package does go once --index allows that. After the cure, "house" gets the look-up and the
 // upload.
 func TestStatedIndexWithRealTools(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessMatrices(t)
 	// In the files, URL stands for the server, whose folders are the registries, and NAME for the
 	// package.
 	const (

@@ -35,7 +35,7 @@ type situation struct {
 // TestSameSituationsForEveryManager checks that tesd draws the same conclusion from an index,
 // whichever real package manager asks it. The full run adds the old versions that projects pin.
 func TestSameSituationsForEveryManager(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessMatrices(t)
 	both := []string{"1.0.0", "1.5.0"}
 	situations := []situation{
 		{name: "released", versions: both, want: "the latest is 1.5.0"},

@@ -183,7 +183,7 @@ func (b *batch) wantMissing(want bool) {
 // TestRealPackageManagers checks that tesd recognizes, in the output of each real package manager, a missing token, a version that
 // exists, one that does not, and a refused look-up. TestUploadWithRealTools in cmd/tesd covers the ordinary release.
 func TestRealPackageManagers(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessMatrices(t)
 	t.Parallel()
 	npm := indextest.SharedNPM(t)
 	for tool, start := range map[string]func(testing.TB) *indextest.Index{
