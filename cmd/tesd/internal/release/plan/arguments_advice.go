@@ -5,6 +5,7 @@ import (
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -92,6 +93,20 @@ func (p *Plan) findBreaking(named []*Base) (map[*Base]bool, error) {
 		breaking[found.Base] = true
 	}
 	return breaking, err
+}
+
+// adviseFinal names the argument that ends a pre-release with the version v, or with an
+// incompatible one if v would meet a sign of a break.
+func (p *Plan) adviseFinal(b *Base, v version.Version) string {
+	if b.looksCompatible(v) {
+		if breaking, err := p.findBreaking([]*Base{b}); err != nil {
+			return phrase.ShellQuote(b.ID + "=VERSION")
+		} else if len(breaking) > 0 || p.hidesBreak(b) {
+			next, _ := nextLine(b.LastFinal())
+			return phrase.ShellQuote(b.ID+"="+next.String()) + ", because there is a sign of a break"
+		}
+	}
+	return phrase.ShellQuote(b.ID + "=" + v.String())
 }
 
 // AdviseArguments returns the sorted arguments that release some packages, such as ui=patch and

@@ -16,7 +16,6 @@ type checker struct {
 	run *Plan
 
 	reported map[manifest.Span]bool // the ranges that a check has named; the others skip them
-	breaks   []Break                // the signs for which [checker.checkBreaks] has refused
 }
 
 func newChecker(p *Plan, moves map[*Base]*move) *checker {
@@ -47,6 +46,7 @@ func (ch *checker) check() error {
 	ch.checkCompanions()
 	ch.checkFirstVersions()
 	ch.checkOldTags()
+	ch.checkOtherCase()
 	ch.checkHigherMajors()
 	ch.checkSpelling()
 	ch.checkDates()

@@ -118,9 +118,9 @@ func (ch *checker) howToDeny(r *Release, found Break) string {
 	return fmt.Sprintf("write the version %s into %s", r.New, r.Base.Manifest)
 }
 
-// hidesBreak reports whether [checker.checkBreaks] has refused the release of a package.
-func (ch *checker) hidesBreak(b *Base) bool {
-	return slices.ContainsFunc(ch.breaks, func(found Break) bool { return found.Base == b })
+// hidesBreak reports whether a check has refused a release, because it only looks compatible.
+func (p *Plan) hidesBreak(b *Base) bool {
+	return slices.ContainsFunc(p.breaks, func(found Break) bool { return found.Base == b })
 }
 
 // warnOfUnreadChangesets reports the unread changesets that no refusal names.

@@ -115,6 +115,7 @@ func (ch *checker) checkPeers() {
 			problems = append(problems, fmt.Sprintf("%s: %s looks compatible, but would require the new major version %s of its peer %s",
 				d.Source().Position(), r, peer.New, peer.Base))
 			dependents = append(dependents, r.Base)
+			ch.breaks = append(ch.breaks, Break{Base: r.Base})
 			lifts = append(lifts, need{dependent: r.Base, Member: peer.EntityID})
 		}
 	}

@@ -225,6 +225,18 @@ func (ch *checker) checkOldTags() {
 	}
 }
 
+// checkOtherCase refuses a version that has a tag whose v has the other case, such as V1.1.0.
+func (ch *checker) checkOtherCase() {
+	for _, r := range ch.run.Releases {
+		for _, tag := range r.Base.otherCase {
+			if tag.Version.Compare(r.New) == 0 {
+				ch.refuse("%s may already be released, as the tag %s. If so, add that format to packages.%s.old-tags in %s, "+
+					"and otherwise add the tag to ignore-tags.", r, tag.Name, r.Base, config.FileName)
+			}
+		}
+	}
+}
+
 // knowsTag reports whether a tag of a version is that of a package, or is ignored.
 func (pr *Project) knowsTag(name string, v version.Version) bool {
 	return pr.IgnoresTag(name) || slices.ContainsFunc(pr.Packages, func(p *Package) bool {

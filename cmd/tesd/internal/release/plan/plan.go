@@ -26,6 +26,7 @@ type Plan struct {
 	unpushedNotes map[*PastRelease][]changelog.Note
 	verdicts      map[*Commit][]*verdict
 	refusals      []error
+	breaks        []Break // the signs for which a check has refused
 }
 
 // Nothing returns the plan that releases nothing.

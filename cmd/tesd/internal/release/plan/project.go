@@ -38,6 +38,7 @@ type Package struct {
 	Untagged    bool             // its releases get no tags
 	Tags        ReleaseTags      // on all branches
 	IgnoredTags ReleaseTags      // they are not releases, but their versions are taken
+	otherCase   ReleaseTags      // see [Project.warnOfOtherCase]
 
 	Changelog Changelog
 

@@ -52,7 +52,7 @@ func (pr *Project) assignTags() error {
 }
 
 // warnOfOtherCase reports the tags that would be releases of a package if their v had the other case, such as V1.1.0 beside v1.0.0.
-// They do not count, so their versions could be released again.
+// They do not count, so [checker.checkOtherCase] keeps their versions from being released again.
 func (pr *Project) warnOfOtherCase(p *Package, prefixes []string) {
 	otherCase := map[string]string{"v": "V", "V": "v"}
 	for _, prefix := range prefixes {
@@ -65,6 +65,7 @@ func (pr *Project) warnOfOtherCase(p *Package, prefixes []string) {
 		for _, tag := range slices.Backward(pr.Tags.Of(p, other)) {
 			if !pr.IgnoresTag(tag.Name) {
 				names = append(names, tag.Name)
+				p.otherCase = append(p.otherCase, tag)
 			}
 		}
 		warning := fmt.Sprintf("release tags start with %q, so these do not count: %s. If they are releases, add %q to the package's old-tags in %s, "+
