@@ -84,6 +84,8 @@ var (
 	// noBreaking matches what people fill into a template if nothing breaks, also after its label.
 	noBreaking = lazyregexp.New(`(?i)^[\W_]*(?:breaking(?:[ _-]changes?)?[\W_]*)?(?:x\] +)?` +
 		`(?:(?:none|nothing|n/?a|not applicable)(?:\b|_+(?:\W|$))|no(?:[,.]|[\W_]*$| changes?\b)|(?:there (?:are|is) )?no (?:\w+ )?breaking)`)
+	// lostAbility matches a sentence that only starts like a denial: "None of the old flags work".
+	lostAbility = lazyregexp.New(`(?i)\bnone of\b.*\b(?:works?|remains?|exists?|supported|any ?(?:more|longer))\b|\bnothing works\b`)
 	bareLabel   = lazyregexp.New(`(?i)^\W*breaking(?:[ _-]changes?)?:\s*$`)
 	untickedBox = lazyregexp.New(`^\W*\[ \]`)
 )
@@ -346,7 +348,7 @@ func (b *bodyParser) addReverts(text string) {
 // as "## Breaking changes". It ignores what a pull request template leaves behind: a line that
 // "None" or the like follows, and a heading or a label without text. An empty bullet is no text.
 func (m *message) noteSuspect(text string, below []line) {
-	if m.suspect != "" || !suspectLine.MatchString(text) || noBreaking.MatchString(text) {
+	if m.suspect != "" || !suspectLine.MatchString(text) || deniesBreak(text) {
 		return
 	}
 	isText := func(l line) bool {
@@ -361,7 +363,12 @@ func (m *message) noteSuspect(text string, below []line) {
 	}
 	isLabel := below != nil && bareLabel.MatchString(text)
 	isEmptySection := (isHeading(text) || isLabel) && (next == "" || isHeading(next))
-	if !isEmptySection && !noBreaking.MatchString(next) {
+	if !isEmptySection && !deniesBreak(next) {
 		m.suspect = strings.TrimSpace(text)
 	}
+}
+
+// deniesBreak reports whether a line says that nothing breaks.
+func deniesBreak(text string) bool {
+	return noBreaking.MatchString(text) && !lostAbility.MatchString(text)
 }

@@ -50,6 +50,8 @@ func TestWhatAMessageAsksFor(t *testing.T) {
 		"fix: a\n\nbreaking change: b":                                  "patch a ? breaking change: b",
 		"fix: a\n\n## Breaking changes\n\nNone.":                        "patch a",
 		"fix: a\n\nBreaking change: no more PNG":                        "patch a ? Breaking change: no more PNG",
+		"fix: a\n\n## Breaking changes\n\nNone of the old flags work.":  "patch a ? ## Breaking changes",
+		"fix: a\n\n## Breaking changes\n\nNone of these.":               "patch a",
 		"fix: a\n\nBreaking changes: No.":                               "patch a",
 		"fix: a\n\n## Breaking changes\n- [ ] Yes\n- [x] No":            "patch a",
 		"fix: a\n\n## Breaking changes\n- [x] Yes\n- [ ] No":            "patch a ? ## Breaking changes",
