@@ -123,7 +123,7 @@ func TestStagingWithoutList(t *testing.T) {
 // TestStagingInAnotherIndex checks that the stages are listed where they are created, if that is not the general registry.
 // The judge is a second repository that wants the same versions.
 func TestStagingInAnotherIndex(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessMatrices(t)
 	t.Parallel()
 	const inManifests = `for p in p/*; do (cd $p; npm pkg set --prefix . publishConfig.registry=$OWN/); done`
 	for _, c := range []struct{ name, tool, settings string }{

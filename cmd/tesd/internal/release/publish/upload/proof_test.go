@@ -82,7 +82,7 @@ func TestPoetryFetchesNoArchive(t *testing.T) {
 
 // TestRerunComparesStagedFiles checks that a rerun recognizes its own stage, and doubts another.
 func TestRerunComparesStagedFiles(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessMatrices(t)
 	t.Parallel()
 	for _, tool := range []string{"npm", "pnpm", "yarn", "bun"} {
 		t.Run(tool, func(t *testing.T) {
