@@ -122,7 +122,10 @@ func (f needFinder) judge(needs []need) (unmet []need, err error) {
 			n.cause, n.version = f.judgeByReleases(n, known[n.member])
 		}
 		if n.cause != isMet {
-			n.mayBeMet = f.awaitsEvidence(n)
+			// A hook may correct a range, or remove a member that was never meant for the index. But if
+			// the index lacks a released member, nobody should wait for the build to learn that.
+			lacksUpload := n.cause != isPrivate && hasOffer && offer.IsAbsent() && known[n.member] != nil
+			n.mayBeMet = !lacksUpload && f.awaitsEvidence(n)
 			unmet = append(unmet, n)
 		}
 	}

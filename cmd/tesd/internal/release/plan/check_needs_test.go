@@ -212,8 +212,9 @@ func TestNeedsWithEvidence(t *testing.T) {
 		"a hook may correct the range": {
 			given: firstRelease(namesRepository, hookAndRange), repository: "acme/b", index: map[string][]string{"npm/b": {"0.5.0"}}, isEarly: true,
 		},
-		"or remove the member": {given: firstRelease(hookAndRange), index: map[string][]string{"npm/b": nil}, isEarly: true},
-		"no hook can do that":  {given: firstRelease(), index: map[string][]string{"npm/b": nil}, isEarly: true, want: "nor the index provides"},
+		"or remove the member":   {given: firstRelease(hookAndRange), index: map[string][]string{"npm/b": nil}, isEarly: true},
+		"but not a released one": {given: firstRelease(hookAndRange, tagged), index: map[string][]string{"npm/b": nil}, isEarly: true, want: "nor the index provides"},
+		"no hook can do that":    {given: firstRelease(), index: map[string][]string{"npm/b": nil}, isEarly: true, want: "nor the index provides"},
 		"other versions": {
 			given: firstRelease(namesRepository), repository: "acme/b", index: map[string][]string{"npm/b": {"0.9.0", "2.0.0"}},
 			want: "needs b ^1.0.0, which neither this run nor the index provides",
