@@ -61,7 +61,9 @@ func (ch *checker) checkWholeHistory() {
 func (ch *checker) repeatsMajor(r *Release) bool {
 	b := r.Base
 	from := b.Declared.Part(0)
-	if !r.hasBreak || r.isStated || from == 0 || r.New.Part(0) <= from || !r.New.HasLines() || !ch.countsWhole(b) || ch.NamePackages() {
+	isMajorStep := r.hasBreak && r.New.HasLines() && from > 0 && r.New.Part(0) > from
+	isAskedFor := r.isStated || ch.NamePackages()
+	if !isMajorStep || isAskedFor || !ch.countsWhole(b) {
 		return false
 	}
 	isPublic := func(member *Base) bool { return member.IsDistributed() && ch.moves[member] != nil }
@@ -146,7 +148,8 @@ func checkUnansweredStarts(all []Latest) error {
 	for _, l := range all {
 		r, b := l.Release, l.Release.Base
 		isBroughtAlong := r.Cause != "" && !slices.Contains(r.Updated, r.Cause)
-		if l.IsUnknown && b.neverReleased() && hasOnlyZeros(b.Declared) && !r.isStated && !isBroughtAlong {
+		startsFromZero := b.neverReleased() && hasOnlyZeros(b.Declared)
+		if l.IsUnknown && startsFromZero && !r.isStated && !isBroughtAlong {
 			names = append(names, r.String())
 			arguments = append(arguments, b.ID+"="+r.NewVersion)
 		}
