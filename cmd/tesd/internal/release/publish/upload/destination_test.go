@@ -124,7 +124,7 @@ func TestNamedRegistryGetsTheUpload(t *testing.T) {
 				testenv.Need(t, tool)
 				f := &fixture{T: t, dir: t.TempDir(), index: indextest.EmptyNPM(t)}
 				f.writeWorkspace(ownFiles, "member", "scope", "own")
-				writeFile(t, f.dir+"/repo", ".gitignore", ".npmrc\n") // a tracked one would state the registry
+				writeFile(t, f.dir+"/repo", ".gitignore", "/.npmrc\n") // a tracked one would state the registry
 				f.sh("repo", command)
 				receiver := f.acceptOneUpload()
 
