@@ -222,7 +222,7 @@ func (c *Checkout) readChangesets(ctx context.Context, bases *plan.Bases, change
 	if err != nil {
 		return err
 	}
-	changes.Files, err = c.readFiles(ctx, changes.Deletions(), git.DiffOptions{})
+	changes.Files, err = c.readFiles(ctx, changes.ReturnDiffs(), git.DiffOptions{})
 	return err
 }
 

@@ -249,6 +249,18 @@ func TestFollowingAdviceOnChanges(t *testing.T) {
 	}
 	followAdvice(t, leftOut, writeFile(".changeset/x.md", "---\na: minor\n---\nx\n"), "a@1.1.0")
 
+	leftOut.name, leftOut.files = "feature of a package that is left out", map[string]string{".changeset/x.md": "---\na: minor\nb: minor\n---\nx\n"}
+	followAdvice(t, leftOut, writeFile(".changeset/x.md", "---\na: minor\n---\nx\n"), "a@1.1.0")
+
+	lostBreak := scenario{
+		name: "break of a package that is left out", settings: leftOut.settings, packages: two, history: after(),
+		files: map[string]string{".changeset/x.md": "---\na: minor\nb: major\n---\nx\n"},
+		want:  "a@1.1.0", refusal: "x.md:3: b is not released, because it is ignored or left out. The release of the other packages deletes",
+	}
+	followAdvice(t, lostBreak, func(s *scenario) {
+		s.files = map[string]string{".changeset/x.md": "---\na: minor\n---\nx\n", ".changeset/y.md": "---\nb: major\n---\nx\n"}
+	}, "a@1.1.0")
+
 	excluded := scenario{
 		name: "name under exclude", settings: `exclude: ["@x/b"]`, packages: []string{"a 1.0.0", "@x/b 1.0.0"},
 		history: sinceTags("a@1.0.0 @x/b@1.0.0", "a/x b/x|fix: x"), want: "@x/b@1.0.1 a@1.0.1",

@@ -20,6 +20,7 @@ type Break struct {
 
 	isMarked bool // a commit or a changeset that counts asks for an incompatible version
 	isUnread bool // File is one of [Changes.Unread]
+	isPicked bool // File is a changeset that has been released before
 }
 
 // findBreaks returns the signs that speak against the next versions of some packages.
@@ -164,6 +165,9 @@ func (p *Plan) breaksOfChangesets() (breaks []Break) {
 	}
 	for _, s := range p.changesets {
 		add(s.Changeset, s.reasons, Break{Sign: s.Path + " asks for an incompatible version", isMarked: true})
+		if s.picked {
+			add(s.Changeset, nil, Break{Sign: "a copy of the commit that added " + s.Path + " may bring back its breaking change", isPicked: true})
+		}
 	}
 	for _, s := range p.changes.Waiting {
 		add(s, nil, Break{Sign: s.Path + " asks for an incompatible version", isMarked: true})

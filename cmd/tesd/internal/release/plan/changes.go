@@ -35,7 +35,7 @@ type Changes struct {
 	// ChangesetEvents has the commits that added or deleted each changeset, by its path, newest first.
 	ChangesetEvents map[string][]Event
 
-	// Files has the files of the diffs that [Changes.Deletions] returns.
+	// Files has the files of the diffs that [Changes.ReturnDiffs] returns.
 	Files map[Diff][]FileChange
 
 	// SinceCandidates has the files of [Bases.CandidateDiffs] that are in the folder of the changesets.
@@ -110,12 +110,14 @@ type Event struct {
 	Deleted bool
 }
 
-// Deletions returns the diffs of the commits that deleted an earlier file with the name of a changeset. Their other
-// files show whether they were releases, in which case the changeset may have been released before.
-func (c *Changes) Deletions() (diffs []Diff) {
+// ReturnDiffs returns the diffs of the commits that deleted a changeset or added it again. Their other files show
+// whether a release has consumed the changeset, and whether its change has come back with it.
+func (c *Changes) ReturnDiffs() (diffs []Diff) {
 	for _, s := range c.Changesets {
-		for _, e := range c.ChangesetEvents[s.Path] {
-			if e.Deleted && !slices.Contains(diffs, e.Commit.Diff()) {
+		events := c.ChangesetEvents[s.Path]
+		for i, e := range events {
+			isReturn := i < len(events)-1
+			if (e.Deleted || isReturn) && !slices.Contains(diffs, e.Commit.Diff()) {
 				diffs = append(diffs, e.Commit.Diff())
 			}
 		}

@@ -14,9 +14,10 @@ import (
 type changeset struct {
 	*intent.Changeset
 	levels   map[*Base]intent.Level
-	reasons  map[*Base]string // why it does not count for a package
-	deferred bool             // it names a package that is excluded or left out
-	consumed bool             // an unpushed release had it
+	reasons  map[*Base]string       // why it does not count for a package
+	deferred []intent.ChangesetLine // the lines for packages that are excluded or left out
+	consumed bool                   // an unpushed release had it
+	picked   bool                   // it is restored, and its change may be back too; see [planner.isPickedAgain]
 }
 
 // NeedChangesets reports whether the plan depends on the changesets. With arguments, they stay for a later release,
@@ -92,26 +93,13 @@ func (p *planner) readChangesets() error {
 		}
 		for _, line := range parsed.Lines {
 			if pkg := p.byName(line.Package); pkg == nil || pkg.Excluded {
-				p.reportDeferred(s, line.Number, line.Package)
-				s.deferred = true
+				s.deferred = append(s.deferred, line)
 			}
 		}
 		p.addChangeset(s)
 	}
 	p.findRetractions()
 	return nil
-}
-
-// reportDeferred reports a line for a package that is not released. It needs no action unless the
-// changeset also names a package whose release deletes the file; see [changeset.isUsedUp].
-func (p *planner) reportDeferred(s *changeset, line int, name string) {
-	fact := fmt.Sprintf("%s:%d: %s is not released, because it is ignored or left out", s.Path, line, name)
-	if len(s.levels) == 0 {
-		p.Remarks = append(p.Remarks, fact+"; the changeset stays for a later release")
-		return
-	}
-	p.Warnings.add("%s. The release of the other packages deletes this file, "+
-		"so to keep the entry, move it with its summary to a changeset of its own", fact)
 }
 
 // addChangeset adds the intent of a changeset to each of its packages that has not released it yet. A released
@@ -136,6 +124,7 @@ func (p *planner) addChangeset(s *changeset) {
 	}
 	p.changesets = append(p.changesets, s)
 	if restored {
+		s.picked = p.isPickedAgain(s)
 		p.Warnings.add("%s does not count, because it was released before. "+
 			"Delete it, or reword it if it describes a new change", s.Path)
 	}
@@ -180,7 +169,7 @@ func (p *planner) unpushedReleaseOf(s *changeset, b *Base) *PastRelease {
 // pre-releases, because the final version needs it, and for an excluded package. But it goes as soon as any of its
 // packages gets a final version, which would otherwise seem to be due again. An empty changeset is deleted too.
 func (s *changeset) isUsedUp(released map[*Base]*Release) bool {
-	waiting := s.deferred
+	waiting := s.deferred != nil
 	for b := range s.levels {
 		if r := released[b]; r != nil && !r.New.IsPrerelease() {
 			return true
@@ -189,6 +178,37 @@ func (s *changeset) isUsedUp(released map[*Base]*Release) bool {
 		}
 	}
 	return !waiting
+}
+
+// checkDeferredLines reports the lines of changesets for packages that are not released. Such a line needs no action
+// unless the release of another package deletes its file. If it has a break, no later release would know of that.
+func (ch *checker) checkDeferredLines() {
+	run := ch.run.byBase()
+	for _, s := range ch.changesets {
+		for _, line := range s.deferred {
+			fact := fmt.Sprintf("%s:%d: %s is not released, because it is ignored or left out", s.Path, line.Number, line.Package)
+			loss := fact + ". The release of the other packages deletes this file, " +
+				"so to keep the entry, move it with its summary to a changeset of its own"
+			switch {
+			case len(s.levels) == 0:
+				ch.Remarks = append(ch.Remarks, fact+"; the changeset stays for a later release")
+			case ch.breaksUsers(line) && ch.Pinned == nil && ch.Command == BareCommand && s.isUsedUp(run):
+				ch.refuse("%s. If it announces no break, delete that line", loss)
+			default:
+				ch.Warnings.add("%s", loss)
+			}
+		}
+	}
+}
+
+// breaksUsers reports whether a line of a changeset asks for an incompatible version of a public package.
+func (bs *Bases) breaksUsers(line intent.ChangesetLine) bool {
+	pkg := bs.byName(line.Package)
+	if pkg == nil || pkg.Private {
+		return false
+	}
+	b := bs.Of(pkg)
+	return !b.LastFinal().IsZero() && line.Level >= b.breakingLevel()
 }
 
 // warnOfWaitingChangesets reports the changesets of the packages that arguments release. "publish ui=minor" does not

@@ -32,6 +32,17 @@ func (p *planner) releaseOfRestored(s *changeset, b *Base) *PastRelease {
 	return nil
 }
 
+// isPickedAgain reports whether a changeset has come back with a copy of the commit that first added it, and that copy
+// changes other files too. Somebody may then have undone the change by hand, and the copy brings it back.
+func (p *planner) isPickedAgain(s *changeset) bool {
+	events := p.changes.ChangesetEvents[s.Path]
+	pick, original := events[0].Commit.Parsed(), events[len(events)-1].Commit.Parsed()
+	if events[0].Deleted || pick == nil || original == nil || pick.Title != original.Title {
+		return false
+	}
+	return slices.ContainsFunc(p.changes.Files[events[0].Commit.Diff()], func(f FileChange) bool { return !p.Changesets.Contains(f.Path) })
+}
+
 // firstFinalWith returns the lowest final release of a package that contains a commit, or nil. A release also has its
 // own release commit, although its source comes before that.
 func (p *planner) firstFinalWith(c *Commit, b *Base) *PastRelease {

@@ -42,6 +42,7 @@ func (ch *checker) check() error {
 	if err := ch.checkBreaks(); err != nil {
 		return err
 	}
+	ch.checkDeferredLines()
 	ch.checkWholeHistory()
 	ch.checkCompanions()
 	ch.checkFirstVersions()

@@ -92,6 +92,8 @@ func (ch *checker) howToBreak(r *Release, found Break) string {
 		return fmt.Sprintf("raise %s to %s in the files that have %s", r.Base, next, r.New)
 	case found.isUnread:
 		return fmt.Sprintf("move %s to a name such as %s", found.File, path.Join(ch.Changesets.Dir, "my-change.md"))
+	case found.isPicked:
+		return "reword " + found.File + ", so that it counts as a new changeset"
 	case ch.Changesets != nil:
 		return fmt.Sprintf("add a changeset that gives %s the scope %s", r.Base, level)
 	}
@@ -108,6 +110,8 @@ func (ch *checker) howToDeny(r *Release, found Break) string {
 		return emptyCommit + phrase.ShellQuote("chore("+r.EntityID+"): nothing breaks") + " -m " + phrase.ShellQuote("Release-As: "+r.NewVersion)
 	case found.isUnread:
 		return fmt.Sprintf("lower the scope in %s, or start its name with a dot if its change is for later", found.File)
+	case found.isPicked:
+		return "delete " + found.File
 	case found.isMarked:
 		return "lower the scope in " + found.File
 	case found.File != "":
