@@ -261,6 +261,10 @@ func TestFollowingAdviceOnChanges(t *testing.T) {
 		s.files = map[string]string{".changeset/x.md": "---\na: minor\n---\nx\n", ".changeset/y.md": "---\nb: major\n---\nx\n"}
 	}, "a@1.1.0")
 
+	merge := lostBreak
+	merge.name, merge.isMerge, merge.refusal, merge.warning = "a merge deletes no changeset", true, "", lostBreak.refusal
+	checkPlans(t, []scenario{merge})
+
 	excluded := scenario{
 		name: "name under exclude", settings: `exclude: ["@x/b"]`, packages: []string{"a 1.0.0", "@x/b 1.0.0"},
 		history: sinceTags("a@1.0.0 @x/b@1.0.0", "a/x b/x|fix: x"), want: "@x/b@1.0.1 a@1.0.1",

@@ -17,7 +17,7 @@ type changeset struct {
 	reasons  map[*Base]string       // why it does not count for a package
 	deferred []intent.ChangesetLine // the lines for packages that are excluded or left out
 	consumed bool                   // an unpushed release had it
-	picked   bool                   // it is restored, and its change may be back too; see [planner.isPickedAgain]
+	picked   bool                   // it counts for no package, but its change may be back; see [planner.isPickedAgain]
 }
 
 // NeedChangesets reports whether the plan depends on the changesets. With arguments, they stay for a later release,
@@ -124,7 +124,7 @@ func (p *planner) addChangeset(s *changeset) {
 	}
 	p.changesets = append(p.changesets, s)
 	if restored {
-		s.picked = p.isPickedAgain(s)
+		s.picked = len(s.reasons) == len(s.levels) && p.isPickedAgain(s)
 		p.Warnings.add("%s does not count, because it was released before. "+
 			"Delete it, or reword it if it describes a new change", s.Path)
 	}
@@ -168,22 +168,27 @@ func (p *planner) unpushedReleaseOf(s *changeset, b *Base) *PastRelease {
 // isUsedUp reports whether the file of a changeset can be deleted after the given releases. The file stays through
 // pre-releases, because the final version needs it, and for an excluded package. But it goes as soon as any of its
 // packages gets a final version, which would otherwise seem to be due again. An empty changeset is deleted too.
+// A picked one stays until all of its packages have been released, because it can be the only sign of their break.
 func (s *changeset) isUsedUp(released map[*Base]*Release) bool {
-	waiting := s.deferred != nil
+	waiting, finals := s.deferred != nil, 0
 	for b := range s.levels {
 		if r := released[b]; r != nil && !r.New.IsPrerelease() {
-			return true
+			finals++
 		} else if r != nil {
 			waiting = true
 		}
 	}
-	return !waiting
+	if s.picked {
+		return finals == len(s.levels)
+	}
+	return finals > 0 || !waiting
 }
 
 // checkDeferredLines reports the lines of changesets for packages that are not released. Such a line needs no action
 // unless the release of another package deletes its file. If it has a break, no later release would know of that.
 func (ch *checker) checkDeferredLines() {
 	run := ch.run.byBase()
+	deletesFiles := ch.Command == BareCommand && ch.Pinned == nil && !ch.IsMerge
 	for _, s := range ch.changesets {
 		for _, line := range s.deferred {
 			fact := fmt.Sprintf("%s:%d: %s is not released, because it is ignored or left out", s.Path, line.Number, line.Package)
@@ -192,7 +197,7 @@ func (ch *checker) checkDeferredLines() {
 			switch {
 			case len(s.levels) == 0:
 				ch.Remarks = append(ch.Remarks, fact+"; the changeset stays for a later release")
-			case ch.breaksUsers(line) && ch.Pinned == nil && ch.Command == BareCommand && s.isUsedUp(run):
+			case deletesFiles && s.isUsedUp(run) && ch.breaksUsers(line):
 				ch.refuse("%s. If it announces no break, delete that line", loss)
 			default:
 				ch.Warnings.add("%s", loss)
@@ -201,7 +206,8 @@ func (ch *checker) checkDeferredLines() {
 	}
 }
 
-// breaksUsers reports whether a line of a changeset asks for an incompatible version of a public package.
+// breaksUsers reports whether a line of a changeset asks for an incompatible version of a public package
+// that has a release.
 func (bs *Bases) breaksUsers(line intent.ChangesetLine) bool {
 	pkg := bs.byName(line.Package)
 	if pkg == nil || pkg.Private {

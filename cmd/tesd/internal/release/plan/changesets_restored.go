@@ -32,15 +32,18 @@ func (p *planner) releaseOfRestored(s *changeset, b *Base) *PastRelease {
 	return nil
 }
 
-// isPickedAgain reports whether a changeset has come back with a copy of the commit that first added it, and that copy
+// isPickedAgain reports whether a changeset has come back with a copy of a commit that added it before, and that copy
 // changes other files too. Somebody may then have undone the change by hand, and the copy brings it back.
 func (p *planner) isPickedAgain(s *changeset) bool {
 	events := p.changes.ChangesetEvents[s.Path]
-	pick, original := events[0].Commit.Parsed(), events[len(events)-1].Commit.Parsed()
-	if events[0].Deleted || pick == nil || original == nil || pick.Title != original.Title {
+	pick := events[0].Commit
+	if events[0].Deleted || pick.Parsed() == nil {
 		return false
 	}
-	return slices.ContainsFunc(p.changes.Files[events[0].Commit.Diff()], func(f FileChange) bool { return !p.Changesets.Contains(f.Path) })
+	namesakes := p.Ancestry.named(pick.Parsed().Title)
+	isOriginal := func(e Event) bool { return !e.Deleted && slices.Contains(namesakes, e.Commit) }
+	isOtherFile := func(f FileChange) bool { return !p.Changesets.Contains(f.Path) }
+	return slices.ContainsFunc(events[1:], isOriginal) && slices.ContainsFunc(p.changes.Files[pick.Diff()], isOtherFile)
 }
 
 // firstFinalWith returns the lowest final release of a package that contains a commit, or nil. A release also has its

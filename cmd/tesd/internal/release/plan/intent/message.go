@@ -84,8 +84,8 @@ var (
 	// noBreaking matches what people fill into a template if nothing breaks, also after its label.
 	noBreaking = lazyregexp.New(`(?i)^[\W_]*(?:breaking(?:[ _-]changes?)?[\W_]*)?(?:x\] +)?` +
 		`(?:(?:none|nothing|n/?a|not applicable)(?:\b|_+(?:\W|$))|no(?:[,.]|[\W_]*$| changes?\b)|(?:there (?:are|is) )?no (?:\w+ )?breaking)`)
-	// lostAbility matches a sentence that only starts like a denial: "None of the old flags work".
-	lostAbility = lazyregexp.New(`(?i)\bnone of\b.*\b(?:works?|remains?|exists?|supported|any ?(?:more|longer))\b|\bnothing works\b`)
+	// falseDenial matches a sentence that only starts like a denial: "None of the old flags work".
+	falseDenial = lazyregexp.New(`(?i)^[\W_]*(?:breaking(?:[ _-]changes?)?[\W_]*)?(?:none of \w+ \w|nothing works)`)
 	bareLabel   = lazyregexp.New(`(?i)^\W*breaking(?:[ _-]changes?)?:\s*$`)
 	untickedBox = lazyregexp.New(`^\W*\[ \]`)
 )
@@ -370,5 +370,5 @@ func (m *message) noteSuspect(text string, below []line) {
 
 // deniesBreak reports whether a line says that nothing breaks.
 func deniesBreak(text string) bool {
-	return noBreaking.MatchString(text) && !lostAbility.MatchString(text)
+	return noBreaking.MatchString(text) && !falseDenial.MatchString(text)
 }
