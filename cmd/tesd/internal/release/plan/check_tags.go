@@ -268,7 +268,7 @@ func (ch *checker) suggestFirstRelease() {
 	switch command := phrase.Tesd("publish", arguments); {
 	case unreleased == nil:
 	case isNewRepository:
-		ch.Warnings.add(`no package has a release yet. To release the versions in the manifests, run "%s"`, command)
+		ch.Warnings.add(`no package has a release yet. To make the first releases now, run "%s"`, command)
 	default:
 		ch.Warnings.add(`found no release of %s, and no change asks for one. Run "%s", or set baseline or release under packages.%s in %s`,
 			phrase.List(unreleased), command, unreleased[0], config.FileName)
