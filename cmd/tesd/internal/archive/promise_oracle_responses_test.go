@@ -170,6 +170,7 @@ func (b *book) handOut(v version) {
 		}
 	}
 	b.counts["versions"]++
+	v.family = b.family(v.id)
 	b.versions = append(b.versions, v)
 }
 

@@ -55,6 +55,8 @@ type version struct {
 	state    state
 	facts
 
+	family []string // the ids that its entity had when the version was given out
+
 	job       uint64 // the revision that gave it out; 0 if only an undo keeps it taken
 	isFirst   bool   // the job created the entity
 	once      bool   // the job was a bump with Once

@@ -65,12 +65,16 @@ func (b *book) checkReleasesAreBack(kept, later *book) {
 		wasNotPending := func(id string) bool {
 			return slices.ContainsFunc(kept.alike(id, end.text), func(v *version) bool { return v.state != pending })
 		}
-		hasOwner := wasNotPending(end.id) || len(kept.living(kept.family(end.id))) > 0
+		own := kept.family(end.id)
+		if renamed := kept.living(end.family); len(kept.living(own)) == 0 && len(renamed) == 1 { // the id itself came later
+			own = renamed
+		}
+		hasOwner := wasNotPending(end.id) || len(kept.living(own)) > 0
 		for _, id := range ids {
 			v := b.named(id, end.text)
 			switch {
 			case v == nil || v.unsure || wasNotPending(id):
-			case hasOwner && !slices.Contains(kept.family(end.id), id):
+			case hasOwner && !slices.Contains(own, id):
 				if v.state == released {
 					b.find(id, "the suggested commands give %s the release %s of %s", id, end.text, end.id)
 				}
