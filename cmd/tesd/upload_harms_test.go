@@ -82,13 +82,13 @@ func TestBunAndProvenance(t *testing.T) {
 }
 
 // TestGoModuleWithLargeNestedModule checks that tesd refuses a module whose folder Go could not
-// pack, but not one whose data compresses well.
+// pack, but not one whose data compresses well. The nested module itself is too large either way.
 func TestGoModuleWithLargeNestedModule(t *testing.T) {
 	testenv.SkipUnlessFull(t)
 	t.Parallel()
 	for source, command := range map[string]string{
-		"/dev/urandom": "refuse --offline --dry-run; grep 'nested modules count too' ../said",
-		"/dev/zero":    "tesd publish --offline --dry-run",
+		"/dev/urandom": "refuse --offline --dry-run example.test/oak=patch; grep 'nested modules count too' ../said",
+		"/dev/zero":    "tesd publish --offline --dry-run example.test/oak=patch",
 	} {
 		newProject(t, indextest.EmptyNPM(t)).sh(`mkdir -p repo/data; cd repo
 			echo 'module example.test/oak' > go.mod; echo 'package oak' > oak.go; echo 'module example.test/data' > data/go.mod
