@@ -25,7 +25,7 @@ import (
 type historyTest func(t *testing.T, read func(name string) []byte)
 
 // forEachReleasedHistory runs test on the histories of the releases 8bf4fea (level 5), 7c0d1d6 (level 6),
-// 927ed27 (level 7), af54249 (level 8), 9be915e3 (level 9), 0.12.0 (level 10) and 0.13.0 (level 11).
+// 927ed27 (level 7), af54249 (level 8), 9be915e3 (level 9), and 0.12.0 to 0.14.0 (levels 10 to 12).
 func forEachReleasedHistory(t *testing.T, test historyTest) {
 	for _, level := range []string{"level-5", "level-6", "level-7", "level-8", "level-9", "level-10", "level-11", "level-12"} {
 		t.Run(level, func(t *testing.T) { forEachHistory(t, level, test) })

@@ -125,7 +125,7 @@ func (r *run) configure(cfg *cluster.Config) {
 		cfg.HistoryKeep = 50
 	}
 	if r.o.Upgrade && !r.rollout.Load() {
-		cfg.MaxLevel = fsm.ProductLevel + r.o.Seed%2 // the levels that a cluster of the last release can have
+		cfg.MaxLevel = fsm.RecoveryLevel // that of the last release
 	}
 	if !r.o.DefaultTiming {
 		cfg.Timing = cluster.Timing{

@@ -25,6 +25,7 @@ type release struct {
 // releases returns the releases, newest first.
 func releases() []release {
 	return []release{
+		{"0.14.0", "e11cb5b352882ce556774b4eb272f0cc0dca2b6b", 12},
 		{"0.13.0", "3afd321e30feaa9aae9eb66e205ba8bf1cb7a2c9", 11},
 		{"0.12.0", "e0ec26309ab4ee2960127b7883bef6cb43ac3548", 10},
 		{"0.11.6", "c6259947863fbc21677439164c98dc502db99844", 9},
