@@ -284,6 +284,10 @@ func (m *model) seal(c fsm.Command, r *modelRegistry, o outcome) modelTransactio
 		previous = r.log[len(r.log)-1].hash
 	}
 	request := requestObject(c.Op)
+	if put, ok := c.Op.(fsm.Put); ok && m.level >= 13 && m.registries[c.Registry].continues(put.Entity) {
+		sum := sha256.Sum256([]byte(c.Key + modelJSON(request)))
+		request = without(jsonObject{"id": put.Entity.ID, "formerly": formerOf(put.Entity), "sha256": hex.EncodeToString(sum[:])}, "", "formerly")
+	}
 	if edits := m.edits(m.registries[c.Registry], r, o); edits != nil {
 		request["edits"] = edits
 	}

@@ -35,6 +35,15 @@ func (r *modelRegistry) stored(e fsm.Entity) fsm.Entity {
 	return inherit(e, old)
 }
 
+// continues reports whether a put edits an entity, or gives a deleted one a new id. r may be nil.
+func (r *modelRegistry) continues(e fsm.Entity) bool {
+	if r == nil {
+		return false
+	}
+	_, exists := r.entities[e.ID]
+	return exists || r.renames(e) && r.last(r.latest(formerOf(e))).ID != ""
+}
+
 // usesFormerID reports whether a request takes a former id without renaming the entity back.
 func (r *modelRegistry) usesFormerID(e fsm.Entity) bool {
 	return r.latest(e.ID) != e.ID && r.latest(e.ID) != formerOf(e)

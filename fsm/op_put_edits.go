@@ -11,8 +11,8 @@ import (
 )
 
 // This file lets the transaction of a put or an apply say what it has changed in existing entities.
-// No view could find that out later: the state has only the latest definitions, and the request of
-// an apply has only a hash. The stored request gets a list, in which a missing value was not set:
+// No view could find that out later: the state has only the latest definitions, and the stored
+// request has only their hash. It gets a list, in which a missing value was not set:
 //
 //	"edits":[
 //		{"entityId":"api","field":"type","new":"cli-tool","old":"component"},

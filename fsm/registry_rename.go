@@ -61,6 +61,7 @@ func (r *registry) checkRenames(level featureLevel, report *Report, requested []
 		}
 		return r.ledger.family(id)
 	}
+	var pins []filling
 	for i := range requested {
 		e := &requested[i]
 		if latest := r.latest(e.ID); latest != e.ID && latest != e.former() {
@@ -88,11 +89,16 @@ func (r *registry) checkRenames(level featureLevel, report *Report, requested []
 		case len(family) > 1+maxFormerIDs:
 			report.fail(FindingFormerExists, e.ID, "it would have %d former ids, the limit is %d", len(family)-1, maxFormerIDs)
 		default:
+			if level.has(mergesCloseNoCircle) {
+				pins = append(pins, r.mergedPins(e.ID, familyOf(e.former()))...)
+				pins = append(pins, r.mergedPins(e.former(), familyOf(e.ID))...)
+			}
 			for _, id := range family {
 				united[id] = family
 			}
 		}
 	}
+	r.checkMergedPins(report, pins, united)
 }
 
 // sharedVersion returns a version that each of two families may have built on its own, or "". After

@@ -26,7 +26,7 @@ type Transaction struct {
 
 	Actor string
 
-	// Request holds the command's fields as canonical JSON.
+	// Request holds the command's fields as canonical JSON. A hash may stand in for definitions.
 	Request []byte
 
 	Changes []Change

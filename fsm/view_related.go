@@ -57,8 +57,7 @@ func (r Registry) RevertOf(t *Transaction) (revision uint64, kept []string) {
 
 // PreviousPut returns the request of the put that another one has replaced. A put keeps some fields
 // if it omits them, so the result gets those that put sets from the puts before it, as far as the
-// history has any. It is nil if the history no longer has that definition, or if it came from a list
-// of entities, of which the history has only a hash.
+// history has any. It is nil if the history no longer has that definition, or has only its hash.
 func (r Registry) PreviousPut(put *Transaction) ([]byte, error) {
 	var previous map[string]json.RawMessage
 	set := fieldsOf(put)
@@ -81,6 +80,9 @@ func (r Registry) PreviousPut(put *Transaction) ([]byte, error) {
 			continue
 		}
 		fields := fieldsOf(&t)
+		if fields["sha256"] != nil {
+			break
+		}
 		if previous == nil {
 			previous = fields
 		}

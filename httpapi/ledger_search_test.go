@@ -49,6 +49,7 @@ func TestRelatedTransactions(t *testing.T) {
 	h.do("PUT", "/version/entities/app", `{"id":"app","displayName":"Second"}`)
 	h.do("PUT", "/version/registry", `{"entities":[{"id":"app","displayName":"Third"}]}`)
 	h.do("PUT", "/version/entities/app", `{"id":"app","displayName":"Fourth"}`)
+	h.do("PUT", "/version/entities/app", `{"id":"app","displayName":"Fifth"}`)
 
 	events := decodeAs[client.HistoryResponse](h.get("/version/history?related=true")).Events
 
@@ -61,12 +62,16 @@ func TestRelatedTransactions(t *testing.T) {
 	if got := events[5].PreviousRequest; got != "" {
 		t.Errorf("the put after the apply has replaced %q, want nothing that the history has", got)
 	}
+	if got := events[6].PreviousRequest; got != "" {
+		t.Errorf("the put after an edit has replaced %q, want nothing that the history has", got)
+	}
 }
 
 // TestPreviousRequestHasKeptFields checks that an edit is compared with the labels and the group
-// that the entity had, even if the put before it has kept them by omitting them.
+// that the entity had, even if the put before it has kept them by omitting them. Only the puts below
+// level 13 have all fields.
 func TestPreviousRequestHasKeptFields(t *testing.T) {
-	h := startEmpty(t, newFakeNode(keepAll))
+	h := startEmpty(t, newNodeAtLevel(12))
 	h.do("PUT", "/version/entities/app", `{"id":"app","currentVersion":"1.0.0","labels":{"a":"1","b":"2"},"group":"g"}`)
 	h.do("PUT", "/version/entities/app", `{"id":"app","description":"second"}`)
 	h.do("PUT", "/version/entities/app", `{"id":"app","labels":{"a":"1"},"group":"g"}`)

@@ -43,7 +43,7 @@ func (r *run) history() (h *historycheck.History, releases []*fsm.Transaction) {
 				own := *t
 				own.Changes = historycheck.Untyped(t.Changes)
 				h.Transactions = append(h.Transactions, &own)
-				h.Names = append(h.Names, nameOf(t.Request))
+				h.Names = append(h.Names, nameOf(t))
 				h.Oldest = append(h.Oldest, 0)
 			}
 		}
@@ -94,12 +94,12 @@ func typeOf(id string) string {
 }
 
 // nameOf returns the name of the request behind a transaction, which [user.choose] has given it.
-func nameOf(normal []byte) string {
+func nameOf(t *fsm.Transaction) string {
 	var request struct {
-		Reason, DisplayName, EntityID string
-		Requests                      []struct{ Reason string }
+		Reason, EntityID string
+		Requests         []struct{ Reason string }
 	}
-	if err := json.Unmarshal(normal, &request); err != nil {
+	if err := json.Unmarshal(t.Request, &request); err != nil {
 		return "unreadable: " + err.Error()
 	}
 	if len(request.Requests) > 0 {
@@ -109,8 +109,8 @@ func nameOf(normal []byte) string {
 	case request.Reason != "":
 		name, _, _ := strings.Cut(request.Reason, " ")
 		return name
-	case request.DisplayName != "":
-		return request.DisplayName
+	case t.Kind == fsm.KindPut:
+		return t.Changes[0].DisplayName
 	}
 	return deletion(request.EntityID)
 }
