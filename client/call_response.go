@@ -54,7 +54,7 @@ func (call *call) refusal(endpoint string, resp *http.Response, body []byte) *Er
 		reason := decoded.Error
 		e.Code, e.Message, e.Outcome = reason.Code, reason.Message, reason.Outcome
 		e.Context, e.Details, e.Validation = reason.Context, reason.Details, reason.Validation
-		e.RequestID = reason.Context.RequestID
+		e.RequestID, e.IDs = reason.Context.RequestID, reason.IDs
 	} else {
 		e.Message = strings.TrimSpace(string(body[:min(len(body), 4<<10)]))
 	}

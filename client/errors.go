@@ -178,6 +178,9 @@ type Error struct {
 	Details    []Detail
 	Validation *Validation
 
+	// IDs lists all ids of an entity that was renamed and then deleted, the latest first.
+	IDs []string
+
 	// Endpoint is where the attempt was sent. It is empty if there was no attempt.
 	Endpoint string
 

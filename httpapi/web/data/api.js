@@ -10,7 +10,7 @@ const settlingCodes = [
 /** An error response from the cluster. */
 export class APIError extends Error {
   /**
-   * @param {{code: string, message: string, outcome: string, details?: {path: string, message: string}[],
+   * @param {{code: string, message: string, outcome: string, ids?: string[], details?: {path: string, message: string}[],
    *   context?: {entityId?: string, renamedTo?: string}, validation?: {errors: {code: string, message: string}[]}}} error
    * @param {Response} response
    */
@@ -21,6 +21,8 @@ export class APIError extends Error {
     this.entityId = error.context?.entityId
     /** The entity's current id, if the request named a former one. */
     this.renamedTo = error.context?.renamedTo
+    /** All ids of an entity that was renamed and then deleted, the latest first. */
+    this.ids = error.ids
     /** Whether the same request would fail again. */
     this.rejected = error.outcome === 'rejected'
     /** Whether this attempt may have been applied, and a retry would not learn the outcome either. */

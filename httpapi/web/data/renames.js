@@ -3,7 +3,8 @@
 import { api, APIError, fitsInPath } from './api.js'
 
 /**
- * @typedef {{id: string, formerIds: string[], entity?: import('./entities.js').Entity}} Identity id is the entity's latest one
+ * @typedef {{id: string, formerIds: string[], deletedIds?: string[], entity?: import('./entities.js').Entity}} Identity
+ *   id is the entity's latest one. If the entity was deleted, id is the one that was asked for, and deletedIds has all after a rename.
  * @typedef {{entityId: string, oldEntityId?: string, oldVersion: string | null, newVersion: string | null}} Difference
  */
 
@@ -15,15 +16,18 @@ export async function identify(id) {
     return { id, formerIds, entity }
   } catch (error) {
     if (!(error instanceof APIError && error.rejected)) throw error
-    return error.renamedTo ? identify(error.renamedTo) : { id, formerIds: [] }
+    return error.renamedTo ? identify(error.renamedTo) : { id, formerIds: [], deletedIds: error.ids }
   }
 }
 
-/** Returns an id, followed by the other ids that its entity has had. @param {string} id */
-export async function allIds(id) {
+/** Returns all ids that an entity has had, the latest first. @param {string} id */
+async function familyOf(id) {
   const identity = await identify(id)
-  return [...new Set([id, identity.id, ...identity.formerIds])]
+  return identity.deletedIds ?? [identity.id, ...identity.formerIds]
 }
+
+/** Returns an id, followed by the other ids that its entity has had. @param {string} id */
+export const allIds = async (id) => [...new Set([id, ...await familyOf(id)])]
 
 /** Caches the current ids of entities for code that cannot wait for a request, such as a view's render. */
 export class LatestIds {
@@ -66,7 +70,7 @@ export async function joinRenames(changes, existing) {
   const added = changes.filter((c) => !c.oldVersion)
   const removed = changes.filter((c) => !c.newVersion)
   if (added.length === 0 || removed.length === 0) return changes
-  const latestId = async (/** @type {string} */ id) => (existing.has(id) ? id : (await identify(id)).id)
+  const latestId = async (/** @type {string} */ id) => (existing.has(id) ? id : (await familyOf(id))[0])
   /** @type {Map<string, Difference>} */
   const removals = new Map()
   for (const change of removed.toReversed()) removals.set(await latestId(change.entityId), change) // the first wins, as in "tesd diff"

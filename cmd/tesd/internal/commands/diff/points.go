@@ -70,7 +70,7 @@ func printPointDiff(ctx context.Context, r *cli.Remote, points []string, filter 
 	case cli.FormatMarkdown:
 		o.prefersNamed, o.listsReleases, o.writesNotes = true, true, true
 		write = func(p *cli.Page, d *pointDiff) {
-			writeReleaseNotes(p, d, points, func(id string) string { return lookup.LatestID(ctx, r, c, id) })
+			writeReleaseNotes(p, d, points, func(id string) string { return lastID(ctx, r, c, id) })
 		}
 	}
 	return cli.CallAndPrint(r, func(c *client.Client) (*pointDiff, error) { return differ{r, c, o}.diffPoints(ctx) }, write)
@@ -234,7 +234,7 @@ func isSameMove(ctx context.Context, r *cli.Remote, c *client.Client, a, b clien
 	if cli.OrDash(a.OldVersion) != cli.OrDash(b.OldVersion) || cli.OrDash(a.NewVersion) != cli.OrDash(b.NewVersion) {
 		return false
 	}
-	return lookup.LatestID(ctx, r, c, a.EntityID) == lookup.LatestID(ctx, r, c, b.EntityID)
+	return lastID(ctx, r, c, a.EntityID) == lastID(ctx, r, c, b.EntityID)
 }
 
 // changesBetween compares two sets of versions, which are keyed by entity.

@@ -43,6 +43,15 @@ func joinRenames(ctx context.Context, r *cli.Remote, c *client.Client, changes [
 	return joined, nil
 }
 
+// lastID is like [lookup.LatestID], but also follows the renames of an entity that has been deleted.
+func lastID(ctx context.Context, r *cli.Remote, c *client.Client, id string) string {
+	ids, _, err := lookup.AllIDs(ctx, r, c, id)
+	if err != nil {
+		return id
+	}
+	return ids[0]
+}
+
 // keepMatching returns the changes of the entities that match a glob under any of their ids. An empty glob matches all.
 // If the glob names an entity that exists, one call tells all ids that match. Otherwise each change needs a call.
 func keepMatching(ctx context.Context, r *cli.Remote, c *client.Client, changes []client.PinChange, filter string) (_ []client.PinChange, err error) {
