@@ -94,6 +94,9 @@ func Record(a *cli.App) *cobra.Command {
 		if err := o.check(args); err != nil {
 			return err
 		}
+		if err := o.checkNoDates(ctx, r, args[min(1, len(args)):]); err != nil {
+			return err
+		}
 		switch {
 		case o.tags:
 			return recordTags(ctx, r, o)

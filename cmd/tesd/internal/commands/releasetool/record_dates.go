@@ -2,6 +2,8 @@ package releasetool
 
 import (
 	"context"
+	"regexp"
+	"slices"
 	"strings"
 	"time"
 
@@ -34,6 +36,30 @@ func (o *recordOptions) parseVersions(args []string) (err error) {
 		o.versions = append(o.versions, v)
 	}
 	return nil
+}
+
+// datePattern matches an argument that is only a date, such as 2024-05-19 or 19-05-2024, or a time.
+var datePattern = regexp.MustCompile(`^\d{1,4}-\d\d?-\d{1,4}($|[T ])`)
+
+// checkNoDates refuses a date in place of a version, unless the entity has a calendar scheme. SemVer
+// would read 2024-05-19 as 2024.0.0-05-19, which would then become the current version.
+func (o *recordOptions) checkNoDates(ctx context.Context, r *cli.Remote, args []string) error {
+	i := slices.IndexFunc(args, datePattern.MatchString)
+	if i < 0 {
+		return nil
+	}
+	c, err := r.Client()
+	if err != nil {
+		return err
+	}
+	resp, err := c.Entity(ctx, o.entity)
+	switch code := cli.ExitCode(err); {
+	case code == cli.ExitNotAllowed || code == cli.ExitNotFound: // a record needs no permission to read
+		return cli.Usagef("%q looks like a date, and the scheme of %s cannot be read; give each version its date, as VERSION=DATE", args[i], o.entity)
+	case err != nil || strings.HasPrefix(resp.Entity.Scheme, "calver:"):
+		return err
+	}
+	return cli.Usagef("%q is a date, not a version of %s; to give a version its date, write VERSION=DATE", args[i], o.entity)
 }
 
 // parseDate reads a date, and begins an error with where it was written. It also accepts the zones
