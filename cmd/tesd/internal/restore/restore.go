@@ -11,6 +11,7 @@ import (
 	"io"
 	"runtime"
 	"slices"
+	"strings"
 	"time"
 
 	"github.com/tesd/tesd/cluster"
@@ -152,7 +153,7 @@ func (r *Report) applyOptions(m *fsm.Machine, o Options) (err error) {
 	if o.Freeze { // last, because the other edits can add registries
 		m.FreezeAll(now, cluster.RestoredReason)
 	}
-	r.Freezes = slices.DeleteFunc(freezes, func(f Freeze) bool { return !f.isLostIn(m.View()) })
+	r.Freezes = lostFreezes(freezes, m.View())
 	return nil
 }
 
@@ -170,29 +171,35 @@ func (r *Report) undo(m *fsm.Machine, now int64) error {
 	return nil
 }
 
-// teamFreezes returns the freezes that a team may have set. Below [fsm.RecoveryLevel] they are
-// general ones, which that of a restore replaces.
-func teamFreezes(view fsm.View) (freezes []Freeze) {
+// teamFreezes returns the [freezeReasons] of each registry, by id.
+func teamFreezes(view fsm.View) map[string][]string {
+	found := make(map[string][]string)
 	for registry := range view.Registries() {
-		reason, isFrozen := registry.OwnFreeze()
-		if view.Level() < fsm.RecoveryLevel {
-			reason, isFrozen = registry.Frozen()
-		}
-		if isFrozen && !cluster.IsRestoreReason(reason) {
-			freezes = append(freezes, Freeze{registry.ID(), reason})
-		}
+		found[registry.ID()] = freezeReasons(registry)
 	}
-	return freezes
+	return found
 }
 
-// isLostIn reports whether the registry exists in a state, but without this freeze.
-func (f Freeze) isLostIn(view fsm.View) bool {
-	registry, exists := view.Registry(f.RegistryID)
-	if !exists {
-		return false
+// freezeReasons returns the reasons of a registry's own freeze and its general one, as far as
+// people have set them. The freeze of a restore replaces a general one.
+func freezeReasons(registry fsm.Registry) (reasons []string) {
+	if reason, isFrozen := registry.OwnFreeze(); isFrozen {
+		reasons = append(reasons, reason)
 	}
-	own, hasOwn := registry.OwnFreeze()
-	reason, isFrozen := registry.Frozen()
-	isKept := hasOwn && own == f.Reason || isFrozen && reason == f.Reason
-	return !isKept
+	if reason, _ := registry.Frozen(); registry.HasGeneralFreeze() {
+		reasons = append(reasons, reason)
+	}
+	return slices.DeleteFunc(slices.Compact(reasons), cluster.IsRestoreReason)
+}
+
+// lostFreezes returns the registries of a state that lack one of their earlier freezes. Freezing a
+// registry by name replaces its own freeze, so each result has all of its reasons.
+func lostFreezes(earlier map[string][]string, view fsm.View) (lost []Freeze) {
+	for registry := range view.Registries() {
+		reasons, kept := earlier[registry.ID()], freezeReasons(registry)
+		if slices.ContainsFunc(reasons, func(reason string) bool { return !slices.Contains(kept, reason) }) {
+			lost = append(lost, Freeze{registry.ID(), strings.Trim(strings.Join(reasons, "; "), "; ")})
+		}
+	}
+	return lost
 }
