@@ -2,8 +2,11 @@ package main
 
 import (
 	"bytes"
+	"errors"
 	"fmt"
+	"io/fs"
 	"net/http"
+	"os"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -34,6 +37,36 @@ func TestNewClusterRequiresTokens(t *testing.T) {
 	node = start(t, nil, "serve", "--open", "--data-dir", dir, "--election-timeout", "100ms")
 	node.log.await(t, `"@message":"ready"`)
 	wantOutput(t, env, []string{"get", "app"}, cli.ExitNotAllowed, "needs a token")
+}
+
+// TestOnlyTheWorkingAdminTokenRemains checks that a node keeps the file admin-token over a restart,
+// but not one that it has written for a cluster which another leader then founded.
+func TestOnlyTheWorkingAdminTokenRemains(t *testing.T) {
+	t.Parallel()
+	dir, address := t.TempDir(), freeAddress(t)
+	env, file := []string{"TESD_ENDPOINTS=http://" + address}, filepath.Join(dir, "admin-token")
+	serve := func(more ...string) *running {
+		node := start(t, nil, append([]string{"serve", "--data-dir", dir, "--election-timeout", "100ms"}, more...)...)
+		node.log.await(t, `"@message":"ready"`)
+		return node
+	}
+	serve("--init", "--http", address, "--raft", freeAddress(t)).stop()
+
+	node := serve()
+	tesd(t, env, "token", "create", "ci", "--allow", "bump", "--token-file", file)
+	node.stop()
+	if err := os.Remove(file); err != nil {
+		t.Fatalf("the working token is gone: %v", err)
+	}
+
+	// The access may have changed before the first leader returns.
+	if err := os.WriteFile(file, []byte("tesd_OFTHEFIRSTLEADER\n"), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	serve().log.await(t, "removed admin-token")
+	if _, err := os.Stat(file); !errors.Is(err, fs.ErrNotExist) {
+		t.Errorf("looking for the false token gives %v, want no such file", err)
+	}
 }
 
 // TestOpenClusterStaysOpen checks that a cluster keeps its access when it is restarted or restored

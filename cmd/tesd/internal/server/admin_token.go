@@ -1,19 +1,25 @@
 package server
 
 import (
+	"bytes"
 	"context"
 	"crypto/rand"
 	"crypto/sha256"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strings"
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/cmd/tesd/internal/cli"
 	"github.com/tesd/tesd/fsm"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
+
+// adminTokenFile is the file in the data directory to which a node writes a new admin token.
+const adminTokenFile = "admin-token"
 
 // requiresTokens reports whether a cluster that this node creates requires tokens. Loopback is no
 // reason to leave it open, because a proxy can make any request look local.
@@ -38,7 +44,7 @@ func (o *options) warnIfOpen(ctx context.Context, m *member) {
 
 // newAdmin generates an admin token and writes it to admin-token in the data directory.
 func newAdmin(dataDir, name string, log hclog.Logger) (fsm.Grant, error) {
-	token, path := "tesd_"+rand.Text(), filepath.Join(dataDir, "admin-token")
+	token, path := "tesd_"+rand.Text(), filepath.Join(dataDir, adminTokenFile)
 	if err := cli.ReplaceDataFile(path, []byte(token+"\n")); err != nil {
 		return fsm.Grant{}, fmt.Errorf("writing the admin token: %w", err)
 	}
@@ -48,6 +54,30 @@ func newAdmin(dataDir, name string, log hclog.Logger) (fsm.Grant, error) {
 	usage := "export TESD_TOKEN=$(cat " + phrase.ShellQuote(path) + ")"
 	log.Warn("admin_token_written", "file", path, "token", name, "usage", usage)
 	return fsm.Grant{Name: name, Secret: sha256.Sum256([]byte(token)), Rules: []fsm.Rule{{Verb: fsm.VerbAdmin}}}, nil
+}
+
+// removeUnknownAdmin removes admin-token if the cluster does not know its token. A leader writes the
+// file before it founds the cluster, so that no crash can lose the token. If it fails in between,
+// the next leader writes another one.
+func (m *member) removeUnknownAdmin(ctx context.Context, dataDir string) {
+	if !allReady(ctx, []*member{m}) {
+		return
+	}
+	path := filepath.Join(dataDir, adminTokenFile)
+	if info, err := os.Lstat(path); err != nil || !info.Mode().IsRegular() {
+		return
+	}
+	token, err := os.ReadFile(path)
+	if err != nil {
+		return
+	}
+	view, err := m.node.Read(ctx, cluster.ReadOptions{Mode: cluster.Linearizable})
+	if err != nil {
+		return
+	}
+	if _, isKnown := view.Identify(sha256.Sum256(bytes.TrimSpace(token))); !isKnown && os.Remove(path) == nil {
+		m.log.Warn("removed admin-token, because the cluster does not know its token", "file", path)
+	}
 }
 
 // addAdmin creates another admin token as soon as the cluster accepts writes.

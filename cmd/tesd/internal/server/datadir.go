@@ -27,7 +27,7 @@ func (o *options) hasLostLog() bool {
 	if info, err := os.Stat(filepath.Join(o.dataDir, logFile)); err == nil && info.Size() > 0 {
 		return false
 	}
-	names := []string{logFile, lostLogFile, "damaged-snapshots", nodesettings.FileName, "admin-token"}
+	names := []string{logFile, lostLogFile, "damaged-snapshots", nodesettings.FileName, adminTokenFile}
 	// A new node may find the folder of snapshots as an empty mount point. If it is not empty, opening the directory fails.
 	if len(o.cluster.Peers) == 0 && !o.cluster.Join {
 		names = append(names, "snapshots")

@@ -149,6 +149,9 @@ func serve(ctx context.Context, a *cli.App, o options, remembered map[string]str
 		m.notifyAt = a.Getenv("NOTIFY_SOCKET")
 		log.Info("serving", "node", o.cluster.NodeID, "http", m.listener.Addr().String(), "raft", o.cluster.RaftAddress, "dataDir", o.dataDir)
 		go o.warnIfOpen(background, m)
+		if !o.newAdminToken { // whose file is written before the cluster knows the token
+			go m.removeUnknownAdmin(background, o.dataDir)
+		}
 		return m.run(ctx)
 	})
 }
