@@ -171,6 +171,10 @@ func (r *Report) undo(m *fsm.Machine, now int64) error {
 	return nil
 }
 
+// undoReason is the reason of the general freeze that docs/cluster/undo.md sets for the time of an
+// undo. Setting that freeze again would stop every team.
+const undoReason = "undo"
+
 // teamFreezes returns the [freezeReasons] of each registry, by id.
 func teamFreezes(view fsm.View) map[string][]string {
 	found := make(map[string][]string)
@@ -186,7 +190,7 @@ func freezeReasons(registry fsm.Registry) (reasons []string) {
 	if reason, isFrozen := registry.OwnFreeze(); isFrozen {
 		reasons = append(reasons, reason)
 	}
-	if reason, _ := registry.Frozen(); registry.HasGeneralFreeze() {
+	if reason, _ := registry.Frozen(); registry.HasGeneralFreeze() && reason != undoReason {
 		reasons = append(reasons, reason)
 	}
 	return slices.DeleteFunc(slices.Compact(reasons), cluster.IsRestoreReason)
