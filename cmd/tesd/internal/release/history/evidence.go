@@ -36,10 +36,6 @@ type Evidence struct {
 type Reservation struct {
 	*client.Reservation // only its number is set if the cluster does not have it
 
-	// WasRefused is set if the cluster has not let this run join the release. Older nodes show in no other way that
-	// somebody has freed those of its versions that were not uploaded.
-	WasRefused bool
-
 	// SourceIsLost is set if the release is of this branch and has uploaded something, but a force-push has since removed
 	// its source from the branch.
 	SourceIsLost bool

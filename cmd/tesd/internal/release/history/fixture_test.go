@@ -53,7 +53,7 @@ type reservation struct {
 	hasNoTree  bool
 
 	isSuperseded, isLegacy, isOfOtherSource bool
-	wasRefused, sourceIsLost, isCompacted   bool
+	isFreed, sourceIsLost, isCompacted      bool
 }
 
 func (s scenario) evidence(t *testing.T) history.Evidence {
@@ -180,13 +180,13 @@ func (s scenario) ledger() map[string]plan.VersionHistory {
 
 func (r *reservation) record() history.Reservation {
 	found := &client.Reservation{
-		Reservation: number, State: r.state, Ref: "source", Reason: r.reason, Since: time.Unix(reservedAt, 0).UnixMilli(),
+		Reservation: number, State: r.state, Freed: r.isFreed, Ref: "source", Reason: r.reason, Since: time.Unix(reservedAt, 0).UnixMilli(),
 		Reserved: []client.Change{{EntityID: "a", NewVersion: new("1.1.0")}, {EntityID: "b", NewVersion: new("1.1.0")}},
 	}
 	if r.isOfOtherSource {
 		found.Ref = "other"
 	}
-	record := history.Reservation{Reservation: found, WasRefused: r.wasRefused, SourceIsLost: r.sourceIsLost, IsCompacted: r.isCompacted}
+	record := history.Reservation{Reservation: found, SourceIsLost: r.sourceIsLost, IsCompacted: r.isCompacted}
 	if r.isLegacy {
 		if !r.isCompacted {
 			record.LegacyCommand = plan.BareCommand

@@ -172,8 +172,8 @@ func TestWithCluster(t *testing.T) {
 			wantRun: history.StateContinued,
 		},
 		{
-			name:         "freed in part, on an older cluster",
-			cluster:      &reservation{state: "abandoned", versions: "abandoned -", uploaded: "a", wasRefused: true},
+			name:         "freed, except for what was uploaded",
+			cluster:      &reservation{state: "abandoned", versions: "abandoned -", uploaded: "a", isFreed: true},
 			wantVersions: "unrecorded -",
 			wantRun:      history.StateNew,
 		},

@@ -57,7 +57,7 @@ func addReservations(pr *plan.Project, reservations map[uint64]Reservation) []*R
 			for _, a := range allocations {
 				a.State = plan.Released
 			}
-		case r.Status == Failed && found.WasRefused:
+		case r.Status == Failed && (found.Freed || found.Closed): // the ledger still has what was uploaded
 			r.Status = Freed
 		}
 		if found.SourceIsLost && r.Status != Running && r.Status != Committed {
@@ -106,8 +106,7 @@ func reservedRelease(pr *plan.Project, found Reservation, allocations reservedVe
 	return r
 }
 
-// statusInCluster returns the status that the cluster shows for a reservation. It is never [Freed], because freed
-// versions leave the ledger.
+// statusInCluster returns the status that the cluster shows for a reservation. It counts a [Freed] one as [Failed].
 func statusInCluster(reservation *client.Reservation, allocations reservedVersions) Status {
 	claim := reservation.Release
 	switch {

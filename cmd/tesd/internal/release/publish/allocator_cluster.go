@@ -33,7 +33,7 @@ func newClusterAllocator(ctx context.Context, c *checkout.Checkout, o Options) (
 	if err != nil {
 		return nil, err
 	}
-	alloc := &clusterAllocator{registry: newRegistry(o.Client), checkout: c, owners: owners, lease: o.Lease, now: o.Now, jobURL: runURL(c.Repo.Getenv)}
+	alloc := &clusterAllocator{registry: &registry{o.Client}, checkout: c, owners: owners, lease: o.Lease, now: o.Now, jobURL: runURL(c.Repo.Getenv)}
 	return alloc, alloc.begin(ctx)
 }
 
@@ -122,12 +122,10 @@ func (alloc *clusterAllocator) start(ctx context.Context, d *decision, isRerun b
 	return r, nil
 }
 
-// join takes a lease in the reservation of an earlier run. If the cluster answers that the reservation has ended, join
-// remembers that, so that the next attempt counts the release as freed and does not try to join it again.
+// join takes a lease in the reservation of an earlier run.
 func (alloc *clusterAllocator) join(ctx context.Context, d *decision) (*reservation, error) {
 	run, err := alloc.client.JoinRun(ctx, d.earlier.Reservation, client.JoinRequest{LeaseMillis: uint64(alloc.lease.Milliseconds()), URL: alloc.jobURL})
 	if err != nil {
-		alloc.refused[d.earlier.Number()] = wire.HasCode(err, client.CodeReservationEnded)
 		return nil, err
 	}
 	return alloc.hold(d, run), nil

@@ -32,7 +32,7 @@ func readerOf(c *client.Client) clusterReader {
 	if c == nil {
 		return noCluster{}
 	}
-	return newRegistry(c)
+	return &registry{c}
 }
 
 // noCluster is the [clusterReader] without a cluster.
@@ -45,13 +45,6 @@ func (noCluster) reservations(context.Context, *plan.Project, []plan.Trace) (map
 // A registry is the [clusterReader] for the registry of a cluster.
 type registry struct {
 	client *client.Client
-
-	// refused has the failed releases that the cluster did not let this run join; see [history.Reservation.WasRefused].
-	refused map[uint64]bool
-}
-
-func newRegistry(c *client.Client) *registry {
-	return &registry{client: c, refused: make(map[uint64]bool)}
 }
 
 // Entities returns all entities by id. A registry that does not exist yet, as before the first release, has none.
@@ -173,7 +166,7 @@ func (reg *registry) reservations(ctx context.Context, pr *plan.Project, traces 
 	}
 	byNumber := make(map[uint64]history.Reservation)
 	for _, number := range numbers {
-		found := history.Reservation{Reservation: listed[number], WasRefused: reg.refused[number]}
+		found := history.Reservation{Reservation: listed[number]}
 		if found.Reservation == nil {
 			if found.Reservation, err = reg.reservation(ctx, number); err != nil {
 				return nil, err

@@ -25,7 +25,7 @@ type trackedRun struct {
 func startTrackedRun(t *testing.T) *trackedRun {
 	r := &trackedRun{fixture: scenario{args: "a=minor b=minor"}.open(t), t: t, client: clienttest.New(t).Client()}
 	d := r.decide(t)
-	allocator := &clusterAllocator{registry: newRegistry(r.client), checkout: r.checkout}
+	allocator := &clusterAllocator{registry: &registry{r.client}, checkout: r.checkout}
 	must(t, allocator.createEntities(t.Context(), d.project.Packages, nil, d.Releases))
 	run := r.reserve(d.bump(), "1111111")
 	r.tracker = &reservationTracker{
