@@ -138,8 +138,8 @@ type ReleaseOptions struct {
 // abandons the reservation and returns a [*ReleaseError].
 //
 // While publish runs, Release holds a lease, so that nobody else can free the versions. It calls
-// publish even if it cannot get a lease, as during an outage or below feature level 12. If the
-// process dies, the lease expires after [DefaultLease], and the reservation stays open.
+// publish even if it cannot get a lease, as during an outage. If the process dies, the lease
+// expires after [DefaultLease], and the reservation stays open.
 //
 // If r.Replayed is true, an earlier run with the same key had the version and may have published it. If that run also
 // committed it, Release returns its response and does not call publish. If that run failed and the registry is frozen,

@@ -82,9 +82,8 @@ type Owner struct {
 
 // An OwnersResponse lists the owners of a registry's entities.
 type OwnersResponse struct {
-	Available bool    `json:"available" doc:"Whether the cluster accepts claims and sources, which needs feature level 7."`
-	Revision  uint64  `json:"revision" doc:"That of the registry; 0 if it does not exist."`
-	Owners    []Owner `json:"owners" doc:"One item for each transaction that has set an owner, so a repository can appear repeatedly."`
+	Revision uint64  `json:"revision" doc:"That of the registry; 0 if it does not exist."`
+	Owners   []Owner `json:"owners" doc:"One item for each transaction that has set an owner, so a repository can appear repeatedly."`
 }
 
 // Owners lists the repositories that own entities.

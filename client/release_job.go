@@ -44,11 +44,10 @@ func (r *Run) abandonJob(ctx context.Context, o ReleaseOptions, failed error) er
 	abandon := AbandonRequest{Run: r.lease.Run, Failure: &Failure{Step: "publish"}}
 	e := r.client.abandonRelease(ctx, &r.Reserved, abandon, o, failed)
 
-	hasNoLeases := errors.Is(e.AbandonErr, ErrInvalid) // the cluster is below feature level 12
 	// The cluster takes a resent reserve for a second run. Without a key, there can be none.
 	wasKept := !e.Reusable && e.AbandonErr == nil
 	mayStillFree := wasKept && o.Reuse && o.Key == "" && !maybePublished(ctx, &r.Reserved, failed)
-	if hasNoLeases || mayStillFree {
+	if mayStillFree {
 		return r.client.abandonRelease(ctx, &r.Reserved, AbandonRequest{}, o, failed)
 	}
 	return e

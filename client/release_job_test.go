@@ -151,7 +151,6 @@ func TestJobFreesAfterAResentReserve(t *testing.T) {
 func TestJobKeepsTryingForItsLease(t *testing.T) {
 	reserved := answer(200, `{"success":true,"reservation":7,"reserved":[{"entityId":"a","newVersion":"1.1.0"}]}`)
 	lost := refuse(409, client.CodeLeaseLost, client.OutcomeRejected)
-	unknown := refuse(400, client.CodeInvalidRequest, client.OutcomeRejected)
 	freed := refuse(409, client.CodeReservationEnded, client.OutcomeRejected)
 	for name, c := range map[string]struct {
 		nodes []node
@@ -170,10 +169,6 @@ func TestJobKeepsTryingForItsLease(t *testing.T) {
 			want: []string{
 				"join at 0s", "join at 3s", "publish at 5s", "renew at 6s", "join at 6s", "renew at 36s", "commit at 45s",
 			},
-		},
-		"the cluster reaches level 12 meanwhile": {
-			nodes: []node{unknown, lost, done},
-			want:  []string{"join at 0s", "publish at 0s", "renew at 30s", "join at 30s", "commit at 40s"},
 		},
 		"its versions were freed before it began": {
 			nodes: []node{freed},

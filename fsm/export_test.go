@@ -13,6 +13,9 @@ func NewestWithFewRefs(registries []TimedRegistry, f NewestFilter, fewRefs int) 
 	return newest(registries, f, fewRefs)
 }
 
+// SetLevel gives a machine the level that an earlier release gave to its backup.
+func SetLevel(m *Machine, level uint64) { m.level = featureLevel(level) }
+
 // AtLevel runs f with the rules of an earlier level, to make a state that only an earlier release could.
 func AtLevel(m *Machine, level uint64, f func()) {
 	own := m.level

@@ -6,8 +6,8 @@ import (
 	"slices"
 )
 
-// Neither the contents of a bump or a reservation nor tableKept raise the level of a backup, so that older releases can still verify
-// and restore it. A state below [ProductLevel] can therefore have both, and every rule that reads them must check for its feature.
+// Up to 0.14.0, a backup had the lowest level that its content needed, and neither the contents of a bump or a reservation nor
+// tableKept raised that. A state below [ProductLevel] can therefore have both, and every rule that reads them must check for its feature.
 //
 // For example, shop pins auth 1.1.0, which marks that version as kept. Release 0.6.0 restores a backup of that state, and ignores the
 // mark: a revert with Reuse frees 1.1.0, and the next bump gets it again. After an upgrade, this build replays those two commands. If it
@@ -111,7 +111,8 @@ func (d *draft) forgetContents(reserve *Transaction) {
 	}
 }
 
-// noteContentsSet records that the history has a transaction of [KindContents], so that backups need versionsHaveContents.
+// noteContentsSet records that the history has a transaction of [KindContents].
+// Nothing reads that, but it is part of the state hash.
 func (l *ledger) noteContentsSet(revision uint64) { l.setNumber(tableContentsSet, revision) }
 
 // keep protects pinned versions against Reuse. If one were allocated again, its pin would name another build.

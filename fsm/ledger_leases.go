@@ -56,19 +56,6 @@ func (r Registry) LedgerHash() Hash {
 	return r.registry.ledger.hash()
 }
 
-// hasLeaseOnAbandoned reports whether a lease has outlasted the abandon of its release.
-func (r *registry) hasLeaseOnAbandoned() bool {
-	if r.ledger == nil {
-		return false
-	}
-	for key, value := range r.ledger.records.Scan(tableLeases, "") {
-		if r.holds.reservation(decodeHeldLease(key, value).Reservation).state != Open {
-			return true
-		}
-	}
-	return false
-}
-
 func leaseKey(reservation uint64, run string) string {
 	return string(binary.AppendUvarint([]byte(tableLeases), reservation)) + run
 }

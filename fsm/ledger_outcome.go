@@ -59,8 +59,7 @@ func (f Failure) appendJSON(dst []byte) []byte {
 
 // An Outcome tells people how the latest attempt at a release went. A join starts a new one, and the commit removes it.
 //
-// Outcomes have a table of their own, in which an empty one has no record. So a backup needs [OutcomeLevel] only while a
-// release has an outcome.
+// Outcomes have a table of their own, in which an empty one has no record.
 type Outcome struct {
 	// Run is the run that failed, or else the last one to join. It is empty for the run that made
 	// the reservation.

@@ -84,7 +84,6 @@ func (v *violations) history(m *Machine, r *registry) {
 	for revision := r.history.Next(r.oldest - 1); revision <= r.revision; revision = r.history.Next(revision) {
 		t, err := reader.transaction(revision)
 		v.check(err == nil, "the history has oldest to revision", err)
-		v.check(r.causes || !t.hasCauses(), "causes is set", revision)
 		for _, c := range t.Versions() {
 			var next uint64
 			for next = range r.slot(c.EntityID).revs.After(revision - 1) {

@@ -109,8 +109,8 @@ func (m *Machine) keyBelongsTo(name keyName, registryID string, requestHash [16]
 	return m.names[k.Registry] == registryID
 }
 
-// noteScopedKey records that a registry has a key that older releases would not find. Every later backup needs
-// keysBelongToRegistries, even after that key has expired.
+// noteScopedKey records that a registry has a key that older releases would not find. The state hash
+// includes that, even after the key has expired.
 func (m *Machine) noteScopedKey() {
 	if !m.scopedKeys {
 		m.scopedKeys = true

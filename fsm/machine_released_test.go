@@ -191,7 +191,8 @@ func TestReleasedSnapshots(t *testing.T) {
 // TestReleasedBackups checks that a released backup is read completely, and that the same state still gives the same backup.
 //
 // A case is a directory in testdata/LEVEL/histories.zip, with a backup and a snapshot that an earlier release wrote of one state.
-// Each of the two is restored and written as a backup, which must equal the stored one byte for byte.
+// Both must give the same state hash. The backup may have a lower level. Each of the two that has its level is restored and
+// written as a backup, which must equal the stored one byte for byte, so that the release can read it.
 func TestReleasedBackups(t *testing.T) {
 	for _, level := range []string{"level-8", "level-9", "level-10", "level-11", "level-12"} {
 		t.Run(level, func(t *testing.T) { forEachHistory(t, level, testReleasedBackup) })
@@ -200,9 +201,17 @@ func TestReleasedBackups(t *testing.T) {
 
 func testReleasedBackup(t *testing.T, read func(string) []byte) {
 	stored := read("backup")
+	want := restore(t, stored).View()
 	for _, source := range []string{"backup", "snapshot"} {
+		view := restore(t, read(source)).View()
+		if view.StateHash() != want.StateHash() {
+			t.Errorf("the %s has another state than the backup", source)
+		}
+		if view.Level() != want.Level() {
+			continue
+		}
 		var backup bytes.Buffer
-		if _, err := restore(t, read(source)).View().WriteTo(&backup); err != nil {
+		if _, err := view.WriteTo(&backup); err != nil {
 			t.Fatal(err)
 		}
 		if !bytes.Equal(backup.Bytes(), stored) {

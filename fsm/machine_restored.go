@@ -100,7 +100,7 @@ func (m *Machine) SetHistoryKeep(keep uint64) error {
 			return err
 		}
 	}
-	if keep > 0 { // a backup may omit the ledgers, and the backfill needs the history that is about to be dropped
+	if keep > 0 { // an older backup may omit the ledgers, and the backfill needs the history that is about to be dropped
 		m.upgradeTo(ledgerIsComplete)
 	}
 	m.cluster.HistoryKeep = keep

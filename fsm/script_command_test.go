@@ -62,8 +62,7 @@ func newStage(t *testing.T) *stage {
 //	rotate NEW [from OLD], signing-keys      another key signs from then on; shows which signed what
 //	advance DURATION, jump DURATION          time passes, in entries ten minutes apart or at once; jump may go back
 //	expire                                   ends the leases that were not renewed since the last expire
-//	backup-level                             the level that a backup has
-//	restore-backup                           continues from a backup, at its level
+//	restore-backup [at LEVEL]                continues from a backup, to which an older release may have given a lower level
 //	snapshot-and-restore, show, history [ID] [after N], receipt N, registries, keys,
 //	reservations [all], versions [ID] [ref PREFIX], at REVISION
 //
@@ -88,15 +87,14 @@ func (s *stage) run(lines []string) {
 		if s.machine.View().StateHash() != before {
 			s.print("the state hash is another one")
 		}
-	case "backup-level", "restore-backup":
+	case "restore-backup":
 		var backup bytes.Buffer
 		if _, err := s.machine.View().WriteTo(&backup); err != nil {
 			s.t.Fatal(err)
 		}
-		restored := restore(s.t, backup.Bytes())
-		s.print("a backup has level %d", restored.View().Level())
-		if verb == "restore-backup" {
-			s.machine = restored
+		s.machine = restore(s.t, backup.Bytes())
+		if level, ok := s.named("at"); ok {
+			fsm.SetLevel(s.machine, s.number(level))
 		}
 	case "malformed":
 		entry, err := fsm.DecodeEntry(frameEntry(uint64(s.now), []byte{byte(fsm.KindBump)}))

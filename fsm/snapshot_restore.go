@@ -367,7 +367,6 @@ func (s *snapshotReader) block(d *codec.Decoder) error {
 			sl.revs.Append(t.Revision, r.oldest)
 		}
 		indexTransaction(added, &t)
-		r.causes = r.causes || t.hasCauses()
 		s.nextRevision, s.lastHash = t.Revision+1, t.Hash
 	}
 	if b.Compressed {

@@ -83,7 +83,7 @@ func (c *call) plan(cmd fsm.Command) (wire.Result, error) {
 	if err != nil {
 		return wire.Result{}, err
 	}
-	view, err := c.read(cluster.ReadOptions{Mode: cluster.Linearizable, Level: max(cmd.Level(), cmd.SafeLevel())})
+	view, err := c.read(cluster.ReadOptions{Mode: cluster.Linearizable, Level: max(cmd.Level(), fsm.SafeLevel)})
 	if err != nil {
 		return wire.Result{}, err
 	}
@@ -124,7 +124,7 @@ func (c *call) execute(cmd fsm.Command, verb fsm.Verb) (wire.Result, error) {
 	if err := c.refuseCostlyBatch(cmd); err != nil {
 		return wire.Result{}, err
 	}
-	if err := c.awaitLevel(cmd.SafeLevel()); err != nil {
+	if err := c.awaitLevel(fsm.SafeLevel); err != nil {
 		return wire.Result{}, err
 	}
 	result, err := c.propose(cmd)

@@ -71,7 +71,7 @@ func releaseOf(v *fsm.Reservation) *client.ReleaseState {
 
 // owners lists the entities of a registry, grouped by the repository that owns them. A registry that does not exist has none.
 func (c *call) owners(view fsm.View) (*response, error) {
-	resp := client.OwnersResponse{Available: view.Level() >= fsm.ReleaseLevel}
+	var resp client.OwnersResponse
 	r, ok := view.Registry(c.registry)
 	if !ok {
 		return jsonResponse(resp)

@@ -91,7 +91,7 @@ func TestReservationOfAnotherRegistry(t *testing.T) {
 }
 
 // TestWritesWaitForTheirLevel checks that no write reaches a state that would apply it without its
-// checks, and that an ordinary bump does not wait for more than it needs.
+// checks, and that no write waits for more than the level of the last release.
 func TestWritesWaitForTheirLevel(t *testing.T) {
 	const (
 		bump     = `{"scope":"patch","entityId":"app"}`
@@ -103,13 +103,12 @@ func TestWritesWaitForTheirLevel(t *testing.T) {
 		route, body string
 		waitsFor    uint64 // 0 if the write goes on at once
 	}{
-		{level: 8, route: "bump", body: bump, waitsFor: 9},
-		{level: 9, route: "bump", body: bump},
-		{level: 9, route: "bump", body: hotfix, waitsFor: 10},
-		{level: 9, route: "reservations", body: hotfix, waitsFor: 10},
-		{level: 9, route: "batch", body: `{"requests":[` + hotfix + `]}`, waitsFor: 10},
-		{level: 9, route: "contents", body: contents, waitsFor: 10},
-		{level: 10, route: "bump", body: hotfix},
+		{level: 11, route: "bump", body: bump, waitsFor: 12},
+		{level: 11, route: "reservations", body: hotfix, waitsFor: 12},
+		{level: 11, route: "batch", body: `{"requests":[` + hotfix + `]}`, waitsFor: 12},
+		{level: 11, route: "contents", body: contents, waitsFor: 12},
+		{level: 12, route: "bump", body: hotfix},
+		{level: 12, route: "contents", body: contents},
 	} {
 		h := startEmpty(t, newNodeAtLevel(c.level))
 		h.migrate("", `[{"id":"app","currentVersion":"1.0.0"}]`)

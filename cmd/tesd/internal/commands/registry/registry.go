@@ -134,7 +134,6 @@ func setAllFrozen(ctx context.Context, r *cli.Remote, frozen bool, reason string
 	if err != nil {
 		return err
 	}
-	hasLayers := all.Level >= fsm.RecoveryLevel // below it, every freeze is general
 	done := registriesWritten{Registries: []*client.RegistryWriteResponse{}}
 	var failed error
 	for _, registry := range all.Registries {
@@ -143,13 +142,10 @@ func setAllFrozen(ctx context.Context, r *cli.Remote, frozen bool, reason string
 		}
 		one := c.InRegistry(registry.RegistryID)
 		var resp *client.RegistryWriteResponse
-		switch {
-		case frozen:
-			resp, err = one.Freeze(ctx, client.FreezeRequest{Reason: reason, General: hasLayers})
-		case hasLayers:
+		if frozen {
+			resp, err = one.Freeze(ctx, client.FreezeRequest{Reason: reason, General: true})
+		} else {
 			resp, err = one.UnfreezeGeneral(ctx)
-		default:
-			resp, err = one.Unfreeze(ctx)
 		}
 		if err != nil {
 			failed = fmt.Errorf("registry %s: %w", registry.RegistryID, err)
