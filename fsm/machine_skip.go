@@ -36,6 +36,25 @@ func CheckRestoreTime(now int64) error {
 // that adds a transaction; [Undo.Finish] does so itself.
 func (m *Machine) SkipRevisions(now int64) { m.skipRevisionsOf(&m.state, now) }
 
+// A jumpCause says why a cluster has last skipped revisions. Snapshots store its number.
+type jumpCause uint64
+
+const (
+	byRestore jumpCause = iota // or not at all, or below startsSkipRevisions
+	byStart
+	byRollback
+)
+
+// startRestored skips revisions once more when a restored cluster first runs, because its data directory
+// may be one of several copies.
+func (m *Machine) startRestored() {
+	v := View{&m.state}
+	if m.has(startsSkipRevisions) && m.lastJump == byRestore && !v.Begun() && len(v.EarlierClusters()) > 0 {
+		m.SkipRevisions(min(m.stamp, latestRestore))
+		m.lastJump = byStart
+	}
+}
+
 // skipRevisionsOf is SkipRevisions for a restore that knows a later state of the old cluster.
 func (m *Machine) skipRevisionsOf(later *state, now int64) {
 	m.upgradeTo(restoresSkipRevisions) // a backfill needs consecutive revisions, so it ends first

@@ -62,11 +62,15 @@ func (m *Machine) audit(c *Command, what Audit) {
 	if !m.has(changesAreAudited) {
 		return
 	}
-	entry := AuditEntry{Number: 1, Timestamp: m.stamp, Actor: c.Actor, Audit: what}
-	if n := len(m.auditLog); n > 0 {
-		entry.Number += m.auditLog[n-1].Number
+	m.appendAudit(AuditEntry{Number: m.lastAudit().Number + 1, Timestamp: m.stamp, Actor: c.Actor, Audit: what})
+}
+
+// lastAudit returns the last entry of the audit log, which is zero if there is none.
+func (s *state) lastAudit() AuditEntry {
+	if len(s.auditLog) == 0 {
+		return AuditEntry{}
 	}
-	m.appendAudit(entry)
+	return s.auditLog[len(s.auditLog)-1]
 }
 
 // appendAudit adds an entry, and drops the oldest if the log is full.

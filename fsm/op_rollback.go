@@ -22,6 +22,9 @@ type Rollback struct {
 	Reason        string // Reason is the reason for the freezes.
 }
 
+// rollbackAction is what the audit log says about a [Rollback].
+const rollbackAction = "cluster.rollback"
+
 // maxFirstRevision is far above what any clock gives, and far below what JSON keeps exact.
 const maxFirstRevision = 1 << 50
 
@@ -50,14 +53,20 @@ func decodeRollback(d *codec.Decoder) Op {
 }
 
 // IsKnown reports whether the cluster has dealt with a rollback, so that the command does nothing.
-func (op Rollback) IsKnown(v View) bool { return op.FirstRevision < v.s.firstRevision }
+// The jump at the start of a restored cluster does not count: the lost state may be that of another copy.
+func (op Rollback) IsKnown(v View) bool {
+	return op.FirstRevision < v.s.firstRevision && v.s.lastJump != byStart
+}
 
 func (op Rollback) administer(m *Machine, c *Command) *Refusal {
 	if op.IsKnown(View{&m.state}) {
 		return nil
 	}
-	m.audit(c, Audit{Action: "cluster.rollback", Subject: m.cluster.ClusterID, Detail: op.Reason})
+	m.audit(c, Audit{Action: rollbackAction, Subject: m.cluster.ClusterID, Detail: op.Reason})
 	m.skipRevisionsOf(&state{firstRevision: op.FirstRevision, registries: m.registries}, min(m.stamp, latestRestore))
+	if m.has(startsSkipRevisions) {
+		m.lastJump = byRollback
+	}
 	m.FreezeAll(m.stamp, op.Reason)
 	for r := range m.View().Registries() { // another run may have received the versions of a reservation since
 		d := draft{m: m, r: m.writable(r.registry)}

@@ -199,6 +199,9 @@ func (s *snapshotReader) head(d *codec.Decoder) error {
 	if m.has(restoresSkipRevisions) {
 		m.firstRevision = d.Uint()
 	}
+	if m.has(startsSkipRevisions) {
+		m.lastJump = jumpCause(d.Uint())
+	}
 	return d.Err
 }
 

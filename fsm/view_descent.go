@@ -21,10 +21,7 @@ func (v View) CheckDescent(older View) error {
 			return fmt.Errorf("it lacks revision %d of registry %s", old.revision, id)
 		}
 	}
-	var last AuditEntry
-	if log := older.s.auditLog; len(log) > 0 {
-		last = log[len(log)-1]
-	}
+	last := older.s.lastAudit()
 	// The undo of one registry keeps the audit log, and a second deletion of that registry would hide its other traces.
 	for _, entry := range v.s.auditLog {
 		if entry.Number > last.Number && entry.Action == registryUndoAction {
@@ -39,6 +36,36 @@ func (v View) CheckDescent(older View) error {
 		return nil
 	}
 	return fmt.Errorf("it lacks the audit entry \"%s %s\"", last.Action, last.Subject)
+}
+
+// IsRollbackOf reports whether v is the state of a cluster that has frozen itself after a rollback, and
+// has no transaction and no change of access that the lost state lacks. A restore of that state then loses nothing.
+func (v View) IsRollbackOf(lost View) bool {
+	for r := range v.Registries() {
+		// The time decides if the lost state no longer has the transaction.
+		kept := lost.s.registryOrEmpty(r.ID())
+		if r.LastTimestamp() > lost.Stamp() || !kept.registry.deleted && !kept.continues(r) {
+			return false
+		}
+	}
+	hasFrozen := false
+	for _, e := range v.s.auditLog {
+		wasDropped := len(lost.s.auditLog) > 0 && e.Number < lost.s.auditLog[0].Number && e.Timestamp <= lost.Stamp()
+		switch {
+		case wasDropped || slices.Contains(lost.s.auditLog, e):
+		case !e.isUpkeep():
+			return false
+		case e.Action == rollbackAction:
+			hasFrozen = true
+		}
+	}
+	return hasFrozen
+}
+
+// isUpkeep reports whether an entry concerns only what a restore sets anew: revisions, freezes and members.
+func (a Audit) isUpkeep() bool {
+	upkeep := []string{rollbackAction, "registry.freeze", "registry.unfreeze", "node.add", "node.remove", "node.remove.request"}
+	return slices.Contains(upkeep, a.Action)
 }
 
 // continues reports whether the last transaction of an older state of the registry is, or may have been, in its history.

@@ -17,7 +17,8 @@ type Mark struct {
 	Revision     uint64
 	RevisionHash uint64
 
-	// These fields name the last entry of the audit log.
+	// These fields name the last entry of the audit log. A rollback and the upkeep after it do not
+	// count, because a restore may leave those out; see [View.IsRollbackOf].
 	Audit     uint64
 	AuditHash uint64
 }
@@ -34,8 +35,14 @@ func (v View) Mark() Mark {
 			mark.Ordinal, mark.Revision, mark.RevisionHash = r.ordinal, r.revision, shorten(r.lastHash)
 		}
 	}
-	if n := len(v.s.auditLog); n > 0 {
-		mark.Audit, mark.AuditHash = v.s.auditLog[n-1].Number, shorten(v.s.auditLog[n-1].hash())
+	log := v.s.auditLog
+	for i := len(log) - 1; i >= 0 && log[i].isUpkeep(); i-- {
+		if log[i].Action == rollbackAction {
+			log = log[:i]
+		}
+	}
+	if n := len(log); n > 0 {
+		mark.Audit, mark.AuditHash = log[n-1].Number, shorten(log[n-1].hash())
 	}
 	return mark
 }
@@ -47,9 +54,14 @@ func (v View) Lacks(mark Mark) bool {
 		isOther := e.Number == mark.Audit && shorten(e.hash()) != mark.AuditHash
 		return isOther || e.Number > mark.Audit && e.Action == registryUndoAction
 	}
-	if mark.Audit > 0 && (v.Mark().Audit < mark.Audit || slices.ContainsFunc(v.s.auditLog, contradicts)) {
+	if mark.Audit > 0 && (v.s.lastAudit().Number < mark.Audit || slices.ContainsFunc(v.s.auditLog, contradicts)) {
 		return true
 	}
+	return v.s.firstRevision < mark.FirstRevision || v.LacksTransaction(mark)
+}
+
+// LacksTransaction is like [View.Lacks], but looks only at the transaction that the mark names.
+func (v View) LacksTransaction(mark Mark) bool {
 	if mark.Revision == 0 {
 		return false
 	}
