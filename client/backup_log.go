@@ -50,6 +50,10 @@ type LogReader struct {
 	// of which the cluster's status then warns. Nodes before 0.14.0 refuse such a request.
 	Forked bool
 
+	// Followed, if set, makes [LogReader.Next] report that the caller followed the cluster with this id
+	// before the one of the position. Nodes before 0.15.0 refuse such a request.
+	Followed string
+
 	c *Client // a copy, so that other calls do not change its endpoint
 
 	searchBegan time.Time // when the last search for the leader began; zero once the leader has responded
@@ -77,8 +81,8 @@ func (r *LogReader) Base(ctx context.Context, w io.Writer) error {
 	return err
 }
 
-// Next returns the entries after a position, and waits up to a second for one. stored is the last CompleteUntil that the caller
-// has saved, or 0. If [CodeRevisionCompacted] or [CodeClusterChanged] persists, the caller needs a new base.
+// Next returns the entries after a position, and waits up to a second for one. If the position is the end of the caller's backup,
+// stored is the last CompleteUntil that it has saved, and otherwise 0. If [CodeRevisionCompacted] or [CodeClusterChanged] persists, the caller needs a new base.
 func (r *LogReader) Next(ctx context.Context, from LogPosition, stored int64) (*LogPage, error) {
 	call := call{path: "/cluster/log", once: true, query: url.Values{
 		"cluster": {from.ClusterID},
@@ -88,6 +92,9 @@ func (r *LogReader) Next(ctx context.Context, from LogPosition, stored int64) (*
 	}}
 	if r.Forked {
 		call.query.Set("forked", "true")
+	}
+	if r.Followed != "" {
+		call.query.Set("followed", r.Followed)
 	}
 	var gone *Error
 	call.onRefusal = func(e *Error) {

@@ -60,7 +60,7 @@ type bootstrapper struct {
 	listenFor      time.Duration // how long it takes an existing cluster to dial this node
 
 	mu              sync.Mutex
-	identity        identity // equals the stored one: only adopt changes it
+	identity        identity // equals the stored one: only adopt and Node.rememberBackup change it
 	lastCoordinator instance // the last coordinator that found this node uninitialised
 	waiting         string   // why the node is not a member yet
 	obstacle        string   // why an invited node has not joined the restored cluster
@@ -350,6 +350,9 @@ type identity struct {
 
 	// ClusterID is the cluster that the log belongs to. It is empty until this node knows it.
 	ClusterID string `json:"clusterId,omitempty"`
+
+	// HasBackup reports whether the cluster has a continuous backup; see log_witness.go.
+	HasBackup bool `json:"hasBackup,omitempty"`
 }
 
 // initialised reports whether the node has become a member. Until then, its data is disposable.

@@ -241,8 +241,9 @@ func (p *statePoll) reason(lastMatchIndex uint64) string {
 	if lastMatchIndex > 0 {
 		was = fmt.Sprintf("it last matched at index %d", lastMatchIndex)
 	}
-	return fmt.Sprintf("at index %d of the log it has hash %x, but %s; %s. Keep its data directory for inspection, "+
-		"start the node with an empty one, and add it again with tesd node add --replace",
+	return fmt.Sprintf("at index %d of the log it has hash %x, but %s; %s. Keep its data directory, "+
+		"which has the only copy of the latest writes if the others were rolled back. "+
+		"Start the node with a new one, and add it again with tesd node add --replace",
 		p.own.index, p.own.hash, strings.Join(others, ", "), was)
 }
 

@@ -10,7 +10,9 @@
 //	read.go                      linearizable and stale reads
 //	snapshots.go                 taking, sending and restoring snapshots
 //	log_reader.go                serving committed entries to a continuous backup
+//	log_position.go              the signed positions that such a backup stores
 //	log_rollback.go              freezing the cluster when that backup shows a rollback
+//	log_witness.go               holding writes after a start, until that backup has been heard
 //	apply.go                     applying committed entries and publishing views
 //	grants.go                    who may do what after a restart, before the log is applied
 //	health.go                    what a node knows about itself; health_readiness.go has the reasons for not serving

@@ -135,6 +135,7 @@ func (n *Node) becomeReady(ctx context.Context, c *consensus) error {
 		}
 	}
 	n.health.noteSeedError(nil) // clears an earlier failure
+	n.decideHold(ctx, c)
 	// If the term is unchanged, everything above was committed in it.
 	if c.raft.CurrentTerm() != term {
 		return errors.New("the term has changed")

@@ -67,7 +67,7 @@ func runningLeases(view fsm.View) iter.Seq[fsm.HeldLease] {
 // renewals. If there are leases, a linearizable read confirms that a majority is reachable.
 func (n *Node) leasesToTime(ctx context.Context, c *consensus) (_ fsm.View, available bool) {
 	view := n.state.view()
-	if !c.isReadyLeader() || n.health.isDiskFull() {
+	if !c.isReadyLeader() || n.health.isDiskFull() || n.witness.holds() {
 		return view, false
 	}
 	if !lease.Any(view) {

@@ -2,13 +2,9 @@ package cluster
 
 import (
 	"context"
-	"crypto/sha256"
-	"encoding/binary"
-	"encoding/hex"
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/hashicorp/raft"
@@ -41,14 +37,6 @@ const (
 	logProofWait = 250 * time.Millisecond // for a read index, while there are entries to send
 	logPageBytes = 3 << 20                // 4 MiB in base64
 )
-
-// A LogPosition identifies a command entry of one history. An index and a term would not, because both repeat after a
-// rollback of all disks.
-type LogPosition struct {
-	ClusterID string
-	Index     uint64
-	Digest    string // of the entry, and possibly a mark; see log_rollback.go
-}
 
 // A LogEntry has the commands that [fsm.DecodeEntry] reads.
 type LogEntry struct {
@@ -89,14 +77,7 @@ func (n *Node) LogPosition(view fsm.View) (LogPosition, error) {
 	if view.Index() <= n.state.start.Load().snapshot || n.disk.GetLog(view.Index(), &l) != nil {
 		return LogPosition{}, notReady("this node has applied no entry since its snapshot")
 	}
-	return positionOf(&l, view), nil
-}
-
-func digestOf(l *raft.Log) string {
-	h := sha256.New()
-	h.Write(binary.BigEndian.AppendUint64(nil, l.Term))
-	h.Write(l.Data) // includes the leader's time
-	return hex.EncodeToString(h.Sum(nil)[:16])
+	return n.positionOf(&l, view), nil
 }
 
 // ReadLog returns the committed entries after a position, and waits up to a second for one. It needs no quorum to return
@@ -122,7 +103,7 @@ func (n *Node) ReadLog(ctx context.Context, from LogPosition) (LogPage, error) {
 		return LogPage{}, err
 	}
 	page, err := n.logPage(from)
-	if errors.Is(err, ErrOtherHistory) || errors.Is(err, ErrLogCompacted) {
+	if isRefusal(err) {
 		err = n.refusePosition(ctx, from, err)
 	}
 	return page, err
@@ -133,7 +114,7 @@ func (n *Node) logPage(from LogPosition) (LogPage, error) {
 	lastRead := n.started().reads.latest.Load()
 	view := n.state.view()
 	start := n.state.start.Load() // after the view, so that it knows of every snapshot in the view
-	if err := n.checkPosition(from, view, start); err != nil {
+	if err := n.checkContinues(from, view, start); err != nil {
 		return LogPage{}, err
 	}
 	page := LogPage{End: from}
@@ -156,7 +137,7 @@ func (n *Node) logPage(from LogPosition) (LogPage, error) {
 		}
 	}
 	if last != nil {
-		page.End = positionOf(last, view)
+		page.End = n.positionOf(last, view)
 	}
 	if page.End.Index < view.Index() { // the page is full
 		return page, nil
@@ -168,8 +149,8 @@ func (n *Node) logPage(from LogPosition) (LogPage, error) {
 	return page, nil
 }
 
-// checkPosition returns an error unless this node can vouch for the entries from a position to a view.
-func (n *Node) checkPosition(from LogPosition, view fsm.View, start *logStart) error {
+// checkContinues returns an error unless this node can vouch for the entries from a position to a view.
+func (n *Node) checkContinues(from LogPosition, view fsm.View, start *logStart) error {
 	id := view.Cluster().ClusterID
 	switch {
 	case id != from.ClusterID:
@@ -178,9 +159,8 @@ func (n *Node) checkPosition(from LogPosition, view fsm.View, start *logStart) e
 		return fmt.Errorf("%w: it was rolled back to index %d", ErrOtherHistory, view.Index())
 	}
 	l, err := n.logEntry(from.Index)
-	digest, _, _ := strings.Cut(from.Digest, markSeparator)
 	switch {
-	case err != nil || digestOf(l) == digest:
+	case err != nil || digestOf(l) == from.bare().Digest:
 		return err
 	case from.Index <= start.snapshot: // this node's entry may be an uncommitted leftover, so a mismatch proves no rollback
 		return ErrLogCompacted
@@ -216,13 +196,4 @@ func (s *survey) medianTime(now, moment time.Time) time.Time {
 	}
 	slices.SortFunc(times, time.Time.Compare)
 	return times[(len(times)-1)/2]
-}
-
-// LogStored records, for the node's status, the time up to which a continuous backup is complete, and
-// whether its directory has two histories. Neither is persisted.
-func (n *Node) LogStored(until time.Time, forked bool) {
-	n.backupComplete.Store(until.UnixMilli())
-	if forked {
-		n.backupForked.Store(until.UnixMilli())
-	}
 }

@@ -2,14 +2,9 @@ package cluster
 
 import (
 	"context"
-	"encoding/base64"
-	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
-	"strings"
 
-	"github.com/hashicorp/raft"
 	"github.com/tesd/tesd/fsm"
 )
 
@@ -20,70 +15,67 @@ import (
 //  1. This cluster has issued the position. A restore, and so a drill, has another id. A position
 //     that was damaged or mistyped fails the checksum of its mark.
 //  2. A linearizable read came first, so the node has every entry that any node has served.
-//  3. The log contradicts the position. If that part of the log is gone, the state must contradict
-//     the mark.
+//  3. The log contradicts the position, or the state contradicts the mark.
 //
-// The mark is part of the position's digest, which a backup of any release stores and sends back as
-// it is. Below [fsm.RecoveryLevel], a node of an older release might get it, so there is no mark.
+// A snapshot from before a restore may have all of its own log, and still lack the versions of the
+// restored cluster. So a position of that cluster counts too, if it comes from a backup that followed
+// this one earlier, and no backup has followed this one since the node started.
+//
+// log_witness.go keeps jobs waiting until the backup has been heard.
 
 // ForkedNote is part of the refusal of a position if the cluster has lost writes from before it. A
 // backup that goes on in the same directory then has two histories.
 const ForkedNote = "it lacks writes that the backup has"
 
-// markSeparator stands between the digest of an entry and the mark.
-const markSeparator = "."
-
-// positionOf returns the position of an entry that a view contains.
-func positionOf(l *raft.Log, view fsm.View) LogPosition {
-	p := LogPosition{ClusterID: view.Cluster().ClusterID, Index: l.Index, Digest: digestOf(l)}
-	if view.Level() < fsm.RecoveryLevel {
-		return p
+// CheckPosition freezes the cluster if the position of a continuous backup proves a rollback. followed,
+// if set, is the id of a cluster that the backup followed before the one of the position. After an error,
+// the question is still open.
+func (n *Node) CheckPosition(ctx context.Context, from LogPosition, followed string) error {
+	view, err := n.Read(ctx, ReadOptions{Mode: Linearizable})
+	mark, isIssued := from.mark()
+	if err != nil || !isIssued {
+		return err
 	}
-	mark := view.Mark()
-	if l.Index < view.Index() { // the backup does not have what the mark names
-		mark = fsm.Mark{FirstRevision: mark.FirstRevision}
+	isLost := false
+	switch view.Cluster().ClusterID {
+	case from.ClusterID:
+		err := n.checkContinues(from, view, n.state.start.Load())
+		if err != nil && !isRefusal(err) {
+			return err
+		}
+		isLost = errors.Is(err, ErrOtherHistory) || view.Lacks(mark)
+	case followed:
+		isRestored := mark.FirstRevision > 0
+		isLost = isRestored && view.LacksTransaction(mark) && n.witness.complete.Load() == 0
 	}
-	return p.withMark(mark)
+	rollback := fsm.Rollback{FirstRevision: mark.FirstRevision, Reason: RolledBackReason}
+	if !isLost || rollback.IsKnown(view) {
+		return nil
+	}
+	n.log.Error("rolled_back", "index", view.Index(), "backupIndex", from.Index)
+	if _, err := n.Propose(ctx, fsm.Command{Actor: fsm.System.Actor, Grant: fsm.System.Grant, Op: rollback}); err != nil {
+		return notReady("the cluster was rolled back, but cannot freeze its registries yet: %v", err)
+	}
+	return nil
 }
 
-// withMark returns the position with a mark in its digest.
-func (p LogPosition) withMark(mark fsm.Mark) LogPosition {
-	encoded, _ := binary.Append(nil, binary.BigEndian, mark) // fails only for a type without a fixed size
-	checksum := crc32.ChecksumIEEE(fmt.Appendf(nil, "%s %d %s %s", p.ClusterID, p.Index, p.Digest, encoded))
-	p.Digest += markSeparator + base64.RawURLEncoding.EncodeToString(binary.BigEndian.AppendUint32(encoded, checksum))
-	return p
-}
-
-// mark returns the mark of a position, and whether it is as a node has issued it.
-func (p LogPosition) mark() (mark fsm.Mark, isIssued bool) {
-	digest, text, _ := strings.Cut(p.Digest, markSeparator)
-	encoded, _ := base64.RawURLEncoding.DecodeString(text)
-	_, _ = binary.Decode(encoded, binary.BigEndian, &mark) // after an error, the comparison fails
-	return mark, p == LogPosition{p.ClusterID, p.Index, digest}.withMark(mark)
+// isRefusal reports whether an error says that a node cannot continue the log from a position.
+func isRefusal(err error) bool {
+	return errors.Is(err, ErrOtherHistory) || errors.Is(err, ErrLogCompacted)
 }
 
 // refusePosition returns the error for a position that logPage has refused after a linearizable read.
 // If the position proves a rollback, it first freezes the cluster. If that fails, the error is not a
 // refusal, so that the backup keeps its position and asks again.
 func (n *Node) refusePosition(ctx context.Context, from LogPosition, refusal error) error {
-	view := n.state.view()
-	mark, isIssued := from.mark()
-	if !isIssued {
-		return refusal
-	}
-	if view.Lacks(mark) {
+	if mark, isIssued := from.mark(); isIssued && n.state.view().Lacks(mark) {
 		if errors.Is(refusal, ErrLogCompacted) {
 			refusal = fmt.Errorf("%w: it was rolled back", ErrOtherHistory)
 		}
 		refusal = fmt.Errorf("%w, and %s", refusal, ForkedNote)
 	}
-	rollback := fsm.Rollback{FirstRevision: mark.FirstRevision, Reason: RolledBackReason}
-	if !errors.Is(refusal, ErrOtherHistory) || from.ClusterID != view.Cluster().ClusterID || rollback.IsKnown(view) {
-		return refusal
-	}
-	n.log.Error("rolled_back", "index", view.Index(), "backupIndex", from.Index)
-	if _, err := n.Propose(ctx, fsm.Command{Actor: fsm.System.Actor, Grant: fsm.System.Grant, Op: rollback}); err != nil {
-		return notReady("the cluster was rolled back, but cannot freeze its registries yet: %v", err)
+	if err := n.CheckPosition(ctx, from, ""); err != nil {
+		return err
 	}
 	return refusal
 }

@@ -38,13 +38,12 @@ type Node struct {
 	bound      *stateBound
 	survey     *survey
 	sightings  *sightings
+	witness    *witness
 
 	grantsInLog func() (fsm.View, error) // calls readGrantsInLog once
 
-	consensus      atomic.Pointer[consensus] // nil until this node is a member; serve sets it once
-	lastBackup     atomic.Int64              // see BackupSent
-	backupComplete atomic.Int64              // see LogStored
-	backupForked   atomic.Int64              // likewise
+	consensus  atomic.Pointer[consensus] // nil until this node is a member; serve sets it once
+	lastBackup atomic.Int64              // see BackupSent
 
 	life    context.Context // ends when the node stops
 	endLife context.CancelFunc
@@ -108,7 +107,12 @@ func (n *Node) assemble() {
 	n.state.alter = n.cfg.altered
 	n.snapshots.view = n.state.view
 	n.bound = newStateBound(&n.cfg, n.state)
-	n.proposer = newProposer(n.port, n.health, n.bound, n.metrics)
+	n.witness = new(witness)
+	n.witness.heard.Store(new(n.cfg.Clock()))
+	if n.bootstrap.currentIdentity().HasBackup {
+		n.witness.begin()
+	}
+	n.proposer = newProposer(n.port, n.health, n.bound, n.witness, n.metrics)
 	n.divergence = &divergence{
 		log: n.log, port: n.port, state: n.state, store: n.disk, health: n.health, fail: n.fail,
 		differed: make(map[raft.ServerID]bool),
@@ -234,6 +238,7 @@ func (n *Node) serve(ctx context.Context, group *sync.WaitGroup) error {
 	group.Go(func() { n.bound.expireKeys(n.life, c) })
 	group.Go(func() { n.watchLag(n.life, c) })
 	group.Go(func() { n.watchWrites(n.life, c) })
+	group.Go(func() { n.watchHolds(n.life, c) })
 	group.Go(func() { n.survey.run(n.life, c) })
 	group.Go(func() { n.snapshots.scrub(n.life) })
 

@@ -111,7 +111,7 @@ func TestWaitForCommands(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				q := newProposer(nil, &health{}, nil, nil)
+				q := newProposer(nil, &health{}, nil, nil, nil)
 				arrive := func() { q.add(&proposal{command: []byte("x")}) }
 				arrive()
 				if tc.arrives < 0 {

@@ -31,7 +31,7 @@ func (q *proposer) proposeEntry(ctx context.Context, c *consensus) {
 		failAll(batch, err)
 		return
 	}
-	batch = q.bound.admit(batch)
+	batch = q.bound.admit(q.witness.admit(batch))
 	if len(batch) == 0 || q.answerRetry(ctx, c, batch[0]) {
 		return
 	}

@@ -29,7 +29,7 @@ func TestEntryLimits(t *testing.T) {
 		},
 	} {
 		t.Run(tc.name, func(t *testing.T) {
-			q := newProposer(nil, &health{}, nil, nil)
+			q := newProposer(nil, &health{}, nil, nil, nil)
 			for _, k := range tc.queued {
 				for range k.number {
 					q.add(&proposal{command: make([]byte, k.bytes), reach: k.reach})
@@ -56,7 +56,7 @@ func TestEntryLimits(t *testing.T) {
 // changes, because it may lead itself.
 func TestLeaderChangesWhileBatchesAreInFlight(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		q, c := newProposer(nil, &health{}, nil, nil), &consensus{}
+		q, c := newProposer(nil, &health{}, nil, nil, nil), &consensus{}
 		for range forwardBatches { // take every slot for a batch in flight
 			q.sending <- struct{}{}
 		}

@@ -25,6 +25,7 @@ type proposer struct {
 	port    *peer.Port
 	health  *health
 	bound   *stateBound
+	witness *witness
 	metrics *metrics
 
 	wake    chan struct{} // holds a token when run should look at the queue
@@ -39,8 +40,11 @@ type proposer struct {
 	delay  batchDelay
 }
 
-func newProposer(port *peer.Port, h *health, b *stateBound, m *metrics) *proposer {
-	return &proposer{port: port, health: h, bound: b, metrics: m, wake: make(chan struct{}, 1), sending: make(chan struct{}, forwardBatches)}
+func newProposer(port *peer.Port, h *health, b *stateBound, w *witness, m *metrics) *proposer {
+	return &proposer{
+		port: port, health: h, bound: b, witness: w, metrics: m,
+		wake: make(chan struct{}, 1), sending: make(chan struct{}, forwardBatches),
+	}
 }
 
 // add queues commands. Those that cannot be queued fail at once.

@@ -22,6 +22,7 @@ const (
 	methodProbe
 	methodState
 	methodChange
+	methodBackup
 )
 
 type (
@@ -107,6 +108,13 @@ type (
 		Leads     bool // the node leads Term
 	}
 
+	// backupCall passes on what a continuous backup has told the caller; see [Node.LogStored].
+	backupCall struct {
+		End      LogPosition
+		Complete int64
+		Forked   bool
+	}
+
 	// changeCall asks the leader to change the membership.
 	changeCall struct {
 		To      raft.ServerID // the presumed leader
@@ -157,6 +165,13 @@ func (n *Node) handleCall(from string, m peer.Method, request []byte) (any, erro
 		return peer.Handle(request, func(termCall) termReply { return termReply{ID: c.self, Term: c.raft.CurrentTerm()} })
 	case methodState:
 		return peer.Handle(request, func(call stateCall) stateReply { return n.divergence.serve(n.life, c, call) })
+	case methodBackup:
+		return peer.Handle(request, func(call backupCall) struct{} {
+			if c.acceptsFrom(from) {
+				n.hearBackup(n.life, call)
+			}
+			return struct{}{}
+		})
 	}
 	return nil, errors.New("unknown RPC method")
 }

@@ -92,6 +92,12 @@ type Status struct {
 	// BackupForked is the last such time of a backup whose directory had two histories, or 0.
 	BackupForked int64
 
+	// HasBackup reports that the node knows of a continuous backup, perhaps from before its start.
+	HasBackup bool `json:",omitzero"`
+
+	// HoldsWrites reports that the node is waiting for that backup.
+	HoldsWrites bool `json:",omitzero"`
+
 	// Time is the time on the node's own clock, in Unix milliseconds.
 	Time int64
 
@@ -145,6 +151,7 @@ func (n *Node) Status() Status {
 	view := n.state.view()
 	hash := view.StateHash()
 	condition := n.fullCondition()
+	holdsWrites := n.witness.holds() // before BackupComplete, which is set before a hold ends
 	s := Status{
 		NodeID:          n.cfg.NodeID,
 		HTTPAddress:     n.cfg.HTTPAddress,
@@ -163,8 +170,10 @@ func (n *Node) Status() Status {
 		Version:         n.cfg.Version,
 		DiskFree:        n.health.freeSpace(),
 		LastBackup:      n.lastBackup.Load(),
-		BackupComplete:  n.backupComplete.Load(),
-		BackupForked:    n.backupForked.Load(),
+		BackupComplete:  n.witness.complete.Load(),
+		BackupForked:    n.witness.forked.Load(),
+		HasBackup:       n.bootstrap.currentIdentity().HasBackup,
+		HoldsWrites:     holdsWrites,
 		Warning:         n.warning(view),
 		Time:            n.cfg.Clock().UnixMilli(),
 		ClockAhead:      n.clock.ahead(),

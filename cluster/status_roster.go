@@ -86,7 +86,8 @@ func (r *roster) problemOf(s raft.Server, reply statusReply) string {
 	case reply.ID == "": // nobody responded
 		if r.divergence.hasDiffered(s.ID) {
 			const replace = true
-			return "it stopped because its state differed from that of the others; give it an empty data directory, start it, and " +
+			return "it stopped because its state differed from that of the others; keep its data directory, " +
+				"which has the only copy of the latest writes if the others were rolled back; start it with a new one, and " +
 				addCommand(id, string(s.Address), replace)
 		}
 		return status.Problem // empty unless the TLS handshake failed

@@ -51,7 +51,9 @@ type loggingNode struct{ *fakeNode }
 func (loggingNode) LogPosition(fsm.View) (cluster.LogPosition, error) {
 	return cluster.LogPosition{}, nil
 }
-func (loggingNode) LogStored(time.Time, bool) {}
+func (loggingNode) LogStored(context.Context, cluster.LogPosition, time.Time, bool)  {}
+func (loggingNode) HasSigned(cluster.LogPosition) bool                               { return false }
+func (loggingNode) CheckPosition(context.Context, cluster.LogPosition, string) error { return nil }
 
 func (n loggingNode) ReadLog(context.Context, cluster.LogPosition) (cluster.LogPage, error) {
 	n.reading()

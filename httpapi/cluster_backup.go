@@ -1,6 +1,7 @@
 package httpapi
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
@@ -34,8 +35,12 @@ const (
 type logSource interface {
 	LogPosition(fsm.View) (cluster.LogPosition, error)
 	ReadLog(context.Context, cluster.LogPosition) (cluster.LogPage, error)
-	LogStored(until time.Time, forked bool)
+	LogStored(ctx context.Context, end cluster.LogPosition, until time.Time, forked bool)
+	HasSigned(cluster.LogPosition) bool
+	CheckPosition(ctx context.Context, from cluster.LogPosition, followed string) error
 }
+
+var _ logSource = (*cluster.Node)(nil)
 
 func (s *Server) logSource() (logSource, error) {
 	if source, ok := s.node.(logSource); ok {
@@ -121,10 +126,11 @@ type logRequest struct {
 	from        cluster.LogPosition
 	storedUntil uint64 // the time up to which the caller has saved the log, in Unix milliseconds; 0 if unknown
 	forked      bool
+	followed    string
 }
 
 func readLog() handler {
-	return handle[client.LogPage](openapi.Operation{Tag: "cluster", Errors: readErrors}, parseLog, (*call).logPage)
+	return handle[client.LogPage](openapi.Operation{Tag: "cluster", Errors: readErrors}, parseLog, (*call).logPage).with(provesRollbacks)
 }
 
 func parseLog(in *input) (r logRequest) {
@@ -135,8 +141,10 @@ func parseLog(in *input) (r logRequest) {
 	in.require(given, "after")
 	r.from.Digest, given = in.param("digest", "string", "The digest of the base or of the previous page.")
 	in.require(given, "digest")
-	r.storedUntil, _ = in.uint("stored", "revision", "The last completeUntil that the caller has on its disk, for the status and the metrics.")
+	r.storedUntil, _ = in.uint("stored", "revision",
+		"The last completeUntil that the caller has on its disk. Send it only with the end of the backup: it lets a cluster that has started take writes.")
 	r.forked, _ = in.bool("forked", "The caller's directory also has a history that this cluster does not continue, for the status.")
+	r.followed, _ = in.param("followed", "string", "The clusterId of an earlier base in the caller's directory.")
 	return r
 }
 
@@ -149,6 +157,15 @@ func (c *call) logPage(r logRequest) (*response, error) {
 	}
 	ctx, cancel := context.WithTimeout(c.r.Context(), requestTimeout)
 	defer cancel()
+	stored := time.UnixMilli(int64(min(r.storedUntil, uint64(c.s.now().UnixMilli()))))
+	if r.storedUntil > 0 {
+		source.LogStored(ctx, r.from, stored, r.forked)
+	}
+	if r.followed != "" {
+		if err := source.CheckPosition(ctx, r.from, r.followed); err != nil {
+			return nil, err
+		}
+	}
 	page, err := source.ReadLog(ctx, r.from)
 	if err != nil {
 		return nil, err
@@ -157,8 +174,6 @@ func (c *call) logPage(r logRequest) (*response, error) {
 		return nil, err
 	}
 	if r.storedUntil > 0 {
-		stored := time.UnixMilli(int64(min(r.storedUntil, uint64(c.s.now().UnixMilli()))))
-		source.LogStored(stored, r.forked)
 		c.s.metrics.lastBackup.Set(float64(stored.Unix()))
 	}
 	resp := client.LogPage{Index: page.End.Index, Digest: page.End.Digest, StateHash: page.StateHash}
@@ -172,6 +187,24 @@ func (c *call) logPage(r logRequest) (*response, error) {
 	return jsonResponse(resp)
 }
 
+// checkSignedPosition returns the error for a request for the log that may not have it. A rollback can
+// take the backup's token with it, so a position with the cluster's signature may still prove one. The
+// refusal would end the backup process, and so comes only once that question is settled.
+func (c *call) checkSignedPosition(refusal error) error {
+	code := failureOf(refusal).code
+	source, hasLog := c.s.node.(logSource)
+	if !hasLog || code != client.CodeUnauthenticated && code != client.CodeForbidden {
+		return refusal
+	}
+	r := parseLog(newInput(c))
+	if !source.HasSigned(r.from) {
+		return refusal
+	}
+	ctx, cancel := context.WithTimeout(c.r.Context(), requestTimeout)
+	defer cancel()
+	return cmp.Or(source.CheckPosition(ctx, r.from, r.followed), refusal)
+}
+
 // backupCompleteUntil returns the latest time that a continuous backup has reported to any member, or 0.
 func backupCompleteUntil(members []cluster.Member) (until int64) {
 	for _, m := range members {
@@ -182,23 +215,27 @@ func backupCompleteUntil(members []cluster.Member) (until int64) {
 	return until
 }
 
-// backupWarning warns of a continuous backup that has fallen behind. A cluster without one gets no warning.
+// backupWarning warns of a continuous backup that has fallen behind or is missing. A cluster without
+// one gets no warning.
 func backupWarning(members []cluster.Member, now time.Time) string {
+	const advice = `Check that "tesd backup --follow" is running and can reach the cluster.`
+	hasGivenUp := func(m cluster.Member) bool { return m.Status != nil && m.Status.HasBackup && !m.Status.HoldsWrites }
 	until := backupCompleteUntil(members)
-	behind := now.Sub(time.UnixMilli(until))
-	if until == 0 || behind <= backupDelay {
-		return ""
+	switch behind := now.Sub(time.UnixMilli(until)); {
+	case until == 0 && slices.ContainsFunc(members, hasGivenUp):
+		return "The continuous backup has not connected since the nodes started, so a rollback would go unnoticed. " + advice
+	case until > 0 && behind > backupDelay:
+		return fmt.Sprintf("The continuous backup is %v behind. %s", behind.Round(time.Second), advice)
 	}
-	return fmt.Sprintf(`The continuous backup is %v behind. Check that "tesd backup --follow" is running and can reach the cluster.`,
-		behind.Round(time.Second))
+	return ""
 }
 
-// forkWarning warns of a continuous backup that a restore would refuse.
+// forkWarning warns of a continuous backup that a restore may refuse.
 func forkWarning(members []cluster.Member) string {
 	since := max(backupCompleteUntil(members)-forkMemory.Milliseconds(), 0)
 	if !slices.ContainsFunc(members, func(m cluster.Member) bool { return m.Status != nil && m.Status.BackupForked > since }) {
 		return ""
 	}
-	return `The continuous backup has more than one history, so a restore would refuse it. ` +
-		`Run "tesd backup --check" on its directory, and move away the generations that you do not want.`
+	return `The continuous backup has more than one history, so a restore may refuse it. ` +
+		`Run "tesd backup --check" on its directory, which says whether you must choose one.`
 }

@@ -26,6 +26,9 @@ const (
 
 	// streamsErrors sends some errors as server-sent events, so that a browser reconnects; see call.errorStream.
 	streamsErrors
+
+	// provesRollbacks looks at a signed position in the log even if the caller is refused; see call.checkSignedPosition.
+	provesRollbacks
 )
 
 func (t traits) has(trait traits) bool { return t&trait != 0 }

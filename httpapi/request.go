@@ -164,6 +164,9 @@ func (c *call) run(routes []route) (resp *response, err error) {
 		return nil, cluster.ErrShuttingDown
 	}
 	if err := c.authorize(r); err != nil {
+		if r.traits.has(provesRollbacks) {
+			err = c.checkSignedPosition(err)
+		}
 		return nil, err
 	}
 	c.admittedTo = r.verb

@@ -97,6 +97,14 @@ func (k *Key) Sign(message []byte) string {
 	return hex.EncodeToString(mac.Sum(sum[:0]))
 }
 
+// SignPosition returns the hex signature of a position in the log. It uses a derived key, so that no
+// signature of a receipt can pass for it.
+func (k *Key) SignPosition(position []byte) string {
+	mac := hmac.New(sha256.New, k.derive("tesd log position v1"))
+	mac.Write(position)
+	return hex.EncodeToString(mac.Sum(nil)[:16])
+}
+
 // SignPublic returns the base64 Ed25519 signature of a message, or "" if the key has no public key.
 func (k *Key) SignPublic(message []byte) string {
 	if k.Public == nil {
