@@ -6,8 +6,8 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// SnapshotDisk copies the log and the snapshots of a node that does not run. The function that it
-// returns puts them back, also more than once. The node keeps its term and its vote.
+// SnapshotDisk copies the stores of a node, which must be stopped or idle. The function that it
+// returns puts them back while the node does not run, also more than once.
 func (n *Node) SnapshotDisk() (rollBack func()) {
 	kept := slices.Clone(n.memory.kept)
 	first, _ := n.Store.FirstIndex() // a store in memory never fails
@@ -18,7 +18,14 @@ func (n *Node) SnapshotDisk() (rollBack func()) {
 			entries = append(entries, l)
 		}
 	}
+	stable := make(map[string][]byte)
+	for _, key := range []string{"tesd identity", "tesd diverged", "CurrentTerm", "LastVoteTerm", "LastVoteCand"} {
+		stable[key], _ = n.Store.Get([]byte(key)) // a missing value is nil, here and in Set
+	}
 	return func() {
+		for key, value := range stable {
+			_ = n.Store.Set([]byte(key), value)
+		}
 		n.memory.kept = slices.Clone(kept)
 		last, _ := n.Store.LastIndex()
 		_ = n.Store.DeleteRange(1, last)

@@ -27,6 +27,7 @@
 //	directory.go          listing, locking and pruning
 //	follow.go             the [Follower], which decodes no snapshot and no entry, and so may be older than the cluster
 //	follow_base.go        how the follower begins a generation
+//	follow_refusal.go     how it lets a cluster from before a restore find out that it was rolled back
 //	player.go             applying the log, and comparing state hashes
 //	replay.go             [Replay]
 //	check.go              [Check]

@@ -41,6 +41,7 @@ type Follower struct {
 	refusedSince time.Time
 
 	forked []string // the paths of the generations of current.manifest.ForkOf
+	forkOf string   // a chain before the current one that the cluster does not descend from
 
 	download   *download // nil unless a base is on its way
 	baseFailed time.Time // when the last download failed
@@ -80,7 +81,8 @@ func (f *Follower) resume() error {
 		return err
 	}
 	f.current = &writer{generation: g}
-	f.forked = pathsOfChain(all, g.manifest.ForkOf)
+	f.forkOf = g.manifest.ForkOf
+	f.forked = pathsOfChain(all, f.forkOf)
 	f.Tell("Continuing %s after index %d.", g.path, g.end.Index)
 	// The last follower may have been killed before a sync. A loss of power must not take away what the next lines build on.
 	if err := durable.SyncFile(g.lastLog()); err != nil {
@@ -150,6 +152,12 @@ func (f *Follower) continueCurrent(ctx context.Context) error {
 	f.pages.Forked = slices.ContainsFunc(f.forked, exists)
 	err := f.current.fetch(ctx, f.pages.Next, f.current.end.completeUntil)
 	refusal, _ := errors.AsType[*client.Error](err)
+	hasChanged := refusal != nil && refusal.Code == client.CodeClusterChanged && (f.refusal == nil || f.refusal.Code != refusal.Code)
+	if hasChanged || errors.Is(err, client.ErrNotAllowed) { // a rollback can take the token with it
+		if err := f.showEarlierChains(ctx); err != nil {
+			return err
+		}
+	}
 	switch {
 	case err == nil:
 		f.refusal = nil

@@ -9,12 +9,10 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"strings"
 	"time"
 
 	"github.com/dustin/go-humanize"
 	"github.com/tesd/tesd/client"
-	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/internal/durable"
 )
 
@@ -195,11 +193,11 @@ func (f *Follower) adopt(d *download) error {
 	next.manifest = manifest{Format: formatVersion, Chain: rand.Text(), Index: next.end.Index}
 	if old != nil {
 		next.manifest.Previous, next.manifest.Reached = old.base.LogPosition, old.end.Index
-		next.manifest.ForkOf = old.manifest.ForkOf
 	}
-	if f.refusal != nil && strings.Contains(f.refusal.Message, cluster.ForkedNote) {
-		next.manifest.ForkOf = old.manifest.Chain
+	if f.refusal != nil && showsFork(f.refusal) {
+		f.forkOf = old.manifest.Chain
 	}
+	next.manifest.ForkOf = f.forkOf
 	if f.isContinued() {
 		next.manifest.Chain = old.manifest.Chain
 	} else if err := f.endChain(); err != nil {

@@ -79,6 +79,8 @@ type site struct {
 	t           *testing.T
 	dir         string
 	historyKeep uint64
+	token       string                // of the clients that are made from now on
+	configure   func(*cluster.Config) // changes the nodes that start from now on; may be nil
 
 	baseEvery, keep time.Duration
 	stopFollower    func() error
@@ -103,6 +105,9 @@ func (s *site) prepareCluster(size int) {
 		c.HistoryKeep, c.SnapshotBytes, c.TrailingLogs = s.historyKeep, 32<<10, 4
 		c.SigningKey, c.NextSigningKey = bytes.Repeat([]byte("a"), 32), bytes.Repeat([]byte("b"), 32)
 		c.Timing.Commit = 50 * time.Millisecond // fewer messages make virtual time cheaper
+		if s.configure != nil {
+			s.configure(c)
+		}
 	})
 }
 
@@ -196,7 +201,11 @@ func (s *site) passGate(r *http.Request) {
 }
 
 func (s *site) client() *client.Client {
-	return must(client.New([]string{"https://n1", "https://n2", "https://n3"}, client.WithHTTPClient(&http.Client{Transport: s})))
+	options := []client.Option{client.WithHTTPClient(&http.Client{Transport: s})}
+	if s.token != "" {
+		options = append(options, client.WithToken(s.token))
+	}
+	return must(client.New([]string{"https://n1", "https://n2", "https://n3"}, options...))
 }
 
 func (s *site) follower() *archive.Follower {

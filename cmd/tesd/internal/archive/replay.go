@@ -46,6 +46,7 @@ type Replayed struct {
 	Gaps      []Period    `json:"gaps,omitzero"` // those in the log that an undo has crossed
 	Forks     []string    `json:"forks,omitzero"`
 	Continued []Continued `json:"continued,omitzero"`
+	LeftOut   []LeftOut   `json:"leftOut,omitzero"`
 
 	// Only Check sets these.
 	MissingAfter []string `json:"missingAfter,omitzero"` // the generations whose successor is gone
@@ -65,6 +66,13 @@ func (r *Replayed) undoesOnlyDeletions() bool { return r.Until.IsZero() && len(r
 type Continued struct {
 	Generation string    `json:"generation"`
 	NextBase   time.Time `json:"nextBase"` // the earliest time that the next generation can restore
+}
+
+// LeftOut describes the history of a cluster that was rolled back, and has added no transaction and no change
+// of access since. The replay uses the history before it, which has everything.
+type LeftOut struct {
+	Generations   string    `json:"generations"`
+	CompleteUntil time.Time `json:"completeUntil"`
 }
 
 // A replay is the work of [Replay] or [Check].

@@ -77,7 +77,7 @@ func TestRollbackFreezes(t *testing.T) {
 		bumps   int    // after the rollback, before the follower returns
 		refusal string // shows that the situation was reached
 	}{
-		{name: "at once", bumps: 0, refusal: "it was rolled back to index"},
+		{name: "at once", bumps: 0, refusal: "it was rolled back"},
 		{name: "after writes past the position", bumps: 6, refusal: "has a different entry"},
 		{name: "after a compaction", bumps: 80, refusal: "it was rolled back, and it lacks"},
 	} {
@@ -238,36 +238,46 @@ func TestNoFreezeWithoutRollback(t *testing.T) {
 	}
 }
 
-// TestStatusWarnsOfTwoHistories checks that the status warns for exactly as long as a restore would
-// refuse the backup's directory.
+// replaceWithRestore replaces the cluster with a restored node.
+func (s *site) replaceWithRestore(o restore.Options) {
+	s.crash(s.Nodes...)
+	o.DataDir, o.NodeID, o.Peers = s.t.TempDir(), "n1", []cluster.Peer{{ID: "n1", Address: "n1:9000"}}
+	report := must(restore.Run(s.t.Context(), o))
+	s.prepareCluster(oneNode)
+	s.restore(report.View)
+	s.startAll()
+}
+
+// TestStatusWarnsOfTwoHistories checks that the status warns for as long as a restore would refuse
+// the backup's directory.
 func TestStatusWarnsOfTwoHistories(t *testing.T) {
-	restoreWith := func(s *site, o restore.Options) {
-		s.crash(s.Nodes...)
-		o.DataDir, o.NodeID, o.Peers = s.t.TempDir(), "n1", []cluster.Peer{{ID: "n1", Address: "n1:9000"}}
-		report := must(restore.Run(s.t.Context(), o))
-		s.prepareCluster(oneNode)
-		s.restore(report.View)
-		s.startAll()
-	}
 	for _, c := range []struct {
 		name   string
 		happen func(s *site)
 		forked bool
 	}{
-		{name: "a restore", forked: false, happen: func(s *site) { restoreWith(s, restore.Options{Backup: s.dir}) }},
+		{name: "a restore", forked: false, happen: func(s *site) { s.replaceWithRestore(restore.Options{Backup: s.dir}) }},
 		{name: "an undo of the cluster", forked: true, happen: func(s *site) {
 			until := time.Now().Add(-time.Second / 2)
 			s.bumpEverySecond(2)
-			restoreWith(s, restore.Options{Backup: s.dir, Until: until})
+			s.replaceWithRestore(restore.Options{Backup: s.dir, Until: until})
 		}},
 		{name: "an undo of a deletion", forked: true, happen: func(s *site) {
 			s.run("shop", fsm.DeleteRegistry{})
-			restoreWith(s, restore.Options{Backup: s.dir, Only: []string{"shop"}})
+			s.replaceWithRestore(restore.Options{Backup: s.dir, Only: []string{"shop"}})
 		}},
-		{name: "a rollback", forked: true, happen: func(s *site) {
+		{name: "a rollback, and a record since", forked: true, happen: func(s *site) {
 			rollBack := s.snapshotDisks(s.Nodes...)
 			s.bumpEverySecond(2)
 			rollBack()
+			s.run("shop", fsm.Record{Versions: []fsm.Recorded{{EntityID: "app", Version: "1.4.0"}}})
+		}},
+		{name: "a rollback, and a restore since", forked: false, happen: func(s *site) {
+			rollBack := s.snapshotDisks(s.Nodes...)
+			s.bumpEverySecond(2)
+			rollBack()
+			advanceTime(settle)
+			s.replaceWithRestore(restore.Options{Backup: s.dir})
 		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -88,6 +88,12 @@ func checkArchive(ctx context.Context, r *cli.Remote, dir string, maxAge time.Du
 		}
 		writeCompleteness(p, replayed)
 	})
+	written := replayed.CompleteUntil
+	for _, l := range replayed.LeftOut { // the backup process may be writing one of these
+		if l.CompleteUntil.After(written) {
+			written = l.CompleteUntil
+		}
+	}
 	switch {
 	case err != nil:
 		return err
@@ -95,9 +101,9 @@ func checkArchive(ctx context.Context, r *cli.Remote, dir string, maxAge time.Du
 		return replayed.ForkError()
 	case len(replayed.Problems) > 0:
 		return cli.NewError(cli.ExitVerification, "the backup is damaged")
-	case maxAge > 0 && began.Sub(replayed.CompleteUntil) > maxAge:
+	case maxAge > 0 && began.Sub(written) > maxAge:
 		return cli.NewError(cli.ExitUnavailable, fmt.Sprintf(`the backup is more than %v behind; check that "tesd backup --follow" is running and can reach the cluster`, maxAge))
-	case maxAge > 0 && time.Until(replayed.CompleteUntil) > maxAge:
+	case maxAge > 0 && time.Until(written) > maxAge:
 		return cli.NewError(cli.ExitUnavailable, "the age of the backup is unknown, because the cluster's clock is ahead of this machine's")
 	}
 	return nil
@@ -125,6 +131,9 @@ func writeReplayed(p *cli.Page, r *archive.Replayed) {
 		p.Line("The replay matches the hash that the cluster has reported.")
 	} else {
 		p.Line("The log ends before the cluster's next hash, so only checksums protect its last entries.")
+	}
+	for _, l := range r.LeftOut {
+		p.Line("Left out %s. It follows a rollback, and has no transaction or change of access that the history before it lacks.", l.Generations)
 	}
 }
 
