@@ -34,7 +34,8 @@ is a single-node cluster.
 You can also restore from a DIR written by "tesd backup --follow". This recovers
 the exact state up to the time shown in the output. Use --until to go back to an
 earlier time. Versions that were allocated after that time stay allocated, and
-later revocations stay in effect.
+later revocations stay in effect. After a rollback of the nodes' disks, the
+restore uses the history from before it, unless that would lose something.
 
 With --only, just the named registries go back, and everything else is as it was
 at the end of the backup. To bring back a deleted registry in its last state,
