@@ -2,6 +2,7 @@ package upgrade_test
 
 import (
 	"context"
+	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
@@ -41,8 +42,10 @@ func testRollingUpgrade(t *testing.T, b *builds) {
 		load.awaitMoreBumps(c)
 	}
 	restart(c.Nodes[0], b.current)
-	checkBackup := followDuringUpgrade(t, c, b)
+	checkBackup := followDuringUpgrade(t, c, b, b.current)
+	checkOldBackup := followDuringUpgrade(t, c, b, b.old)
 	checkOldCommandLine(t, c)
+	runOld(t, c, "backup "+filepath.Join(t.TempDir(), "backup"))
 	checkETagsWorkOnAllNodes(t, c)
 	checkProducts := storeContentsDuringUpgrade(t, c, b)
 	leader := c.Leader()
@@ -62,6 +65,7 @@ func testRollingUpgrade(t *testing.T, b *builds) {
 	teams.bumpWithSameKey()
 	load.stop()
 	load.check(t, c)
+	checkOldBackup()
 	checkBackup()
 	for node := range c.Nodes {
 		for i := range requests {
@@ -77,18 +81,30 @@ func testRollingUpgrade(t *testing.T, b *builds) {
 	c.Status() // fails unless all nodes reach the same state
 }
 
-// followDuringUpgrade starts a continuous backup while only the first node is upgraded. The returned function checks that the backup
-// restores the cluster's state, and that it can go back to before the rest of the upgrade.
-func followDuringUpgrade(t *testing.T, c *e2e.Cluster, b *builds) (check func()) {
+// followDuringUpgrade starts a continuous backup with either build while only the first node is
+// upgraded. The returned function checks that this build restores the cluster's state from it, and
+// can go back to before the rest of the upgrade.
+func followDuringUpgrade(t *testing.T, c *e2e.Cluster, b *builds, follower string) (check func()) {
 	t.Helper()
 	dir := t.TempDir()
-	stop := c.Follow(b.current, dir)
-	c.AwaitBackup()
+	stop := c.Follow(follower, dir)
+	awaitState := func() {
+		t.Helper()
+		began := time.Now()
+		c.Wait("the backup has not caught up", time.Minute, func() bool {
+			out, err := output(".", b.current, "restore", dir, "--dry-run", "-o", "json")
+			var report struct {
+				Log struct{ CompleteUntil time.Time }
+			}
+			return err == nil && json.Unmarshal([]byte(out), &report) == nil && report.Log.CompleteUntil.After(began)
+		})
+	}
+	awaitState()
 	mixed := time.Now().Format(time.RFC3339Nano)
-	c.AwaitBackup()
+	awaitState()
 	return func() {
 		t.Helper()
-		c.AwaitBackup()
+		awaitState()
 		stop()
 		for _, flag := range []string{"--frozen=false", "--until=" + mixed} {
 			out, err := output(".", b.current, "restore", dir, flag, "--data-dir", t.TempDir())
@@ -172,6 +188,10 @@ func checkOldBuildRefusesData(t *testing.T, c *e2e.Cluster, n *e2e.Node, b *buil
 	c.Start(n)
 	c.Ready()
 	checkOldCommandLine(t, c)
+	_, err := output(".", b.old, "backup", filepath.Join(t.TempDir(), "backup"), "--endpoints", n.URL)
+	if err == nil || !strings.Contains(err.Error(), "run a newer tesd") {
+		t.Errorf("a backup with the released version ends with %v, want the advice to upgrade", err)
+	}
 }
 
 // requests are of every kind that has an idempotency key. The last one is refused.
@@ -180,6 +200,7 @@ var requests = []struct{ method, path, body string }{
 	{"POST", "/version/bump", `{"scope":"patch","entityId":"global:public-api"}`},
 	{"POST", "/version/batch", `{"requests":[{"scope":"patch","entityId":"docs:booking-guide"},{"scope":"major","entityId":"component:tariff-engine"}]}`},
 	{"PUT", "/version/entities/docs:notes", `{"id":"docs:notes","type":"documentation","currentVersion":"0.1","updateStrategy":"independent","files":[],"displayInUi":true,"displayName":"Notes"}`},
+	{"PUT", "/version/entities/docs:notes", `{"id":"docs:notes","type":"documentation","description":"edited","labels":{"tier":"1"}}`},
 	{"DELETE", "/version/entities/docs:notes", ""},
 	{"POST", "/registries/other/version/migrate", `{"source":"test","entities":[]}`},
 	{"POST", "/version/bump", `{"scope":"minor","entityId":"component:booking-service","expectedVersion":"0.0.1"}`},
@@ -227,7 +248,6 @@ func checkOldCommandLine(t *testing.T, c *e2e.Cluster) {
 	for _, args := range []string{
 		"status", "registries", "get " + busy, "list", "history --limit 3", "export", "verify --history",
 		"bump patch component:booking-service", "bump major component:booking-service --dry-run",
-		"backup " + filepath.Join(t.TempDir(), "backup"),
 	} {
 		if _, code := c.Run(strings.Fields(args)...); code != 0 {
 			t.Errorf("tesd %s exited with %d", args, code)
@@ -308,8 +328,8 @@ func (b *bumps) check(t *testing.T, c *e2e.Cluster) {
 	t.Logf("%d bumps", len(recorded))
 }
 
-// TestReleasedBackup restores a backup of the released version on an upgraded node. That raises the
-// level, so the new cluster waits for its other nodes to be upgraded, and says so.
+// TestReleasedBackup restores a backup of the last release on an upgraded node. The other nodes of the
+// new cluster still run that release.
 func TestReleasedBackup(t *testing.T) { withLastRelease(t, testReleasedBackup) }
 
 func testReleasedBackup(t *testing.T, b *builds) {
@@ -322,25 +342,13 @@ func testReleasedBackup(t *testing.T, b *builds) {
 	}
 	before, _ := c.Run("export")
 	startRestored(t, c, b.current, file)
-	const restoredLevel = 11 // a restore skips revisions
-	if b.level < restoredLevel {
-		c.Wait("the status does not say what to do", 30*time.Second, func() bool {
-			status, _ := c.Run("status")
-			return strings.Contains(status, "upgrade it first")
-		})
-		for _, n := range c.Nodes[1:] {
-			must(t, c.Stop(n))
-			n.Binary = b.current
-			c.Start(n)
-		}
-	}
 	c.Ready()
 	after, _ := c.Run("export")
 	if diff := cmp.Diff(before, after); diff != "" {
 		t.Errorf("the restored registry differs (-before +after):\n%s", diff)
 	}
-	checkData(b.current) // 0.12.0 cannot verify a history that skips revisions
-	c.Status()           // fails unless all nodes reach the same state
+	checkData(b.old)
+	c.Status() // fails unless all nodes reach the same state
 }
 
 // restoreCluster destroys the cluster, and restores a backup on its first node. That node then runs the binary that has restored it.

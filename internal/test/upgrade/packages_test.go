@@ -3,6 +3,7 @@ package upgrade_test
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"golang.org/x/exp/apidiff"
@@ -12,15 +13,17 @@ import (
 // public are the packages that other programs may rely on.
 var public = []string{"client", "client/clienttest"}
 
-// TestExportedNamesStay checks that the public packages have no incompatible change since the last release.
+// TestExportedNamesStay checks that the public packages have no incompatible change since the
+// last release, apart from those that the changelog announces.
 func TestExportedNamesStay(t *testing.T) { withLastRelease(t, testExportedNamesStay) }
 
 func testExportedNamesStay(t *testing.T, b *builds) {
+	announced := []string{"OwnersResponse.Available: removed", "Reservation.LongNumber: removed"}
 	old, current := load(t, b.source, unoptimized), load(t, ".")
 	for _, name := range public {
 		path := modulePath + "/" + name
 		for _, change := range apidiff.Changes(old[path].Types, current[path].Types).Changes {
-			if !change.Compatible {
+			if !change.Compatible && !slices.Contains(announced, change.Message) {
 				t.Errorf("%s: %s", name, change.Message)
 			}
 		}
@@ -65,7 +68,7 @@ func testReleasedExamples(t *testing.T, b *builds) {
 	}
 	for _, args := range [][]string{
 		{"mod", "edit", "-module=example.com/program", "-require=" + modulePath + "@v0.0.0", "-replace=" + modulePath + "=" + root},
-		{"test", "-mod=mod", "-vet=off", "-skip=TestOtherRequestsDoNotCount", "./..."}, // it needs BumpAll, as the changelog says
+		{"test", "-mod=mod", "-vet=off", "./..."},
 	} {
 		if _, err := output(dir, append([]string{"go"}, args...)...); err != nil {
 			t.Fatal(err)
