@@ -153,6 +153,8 @@ func (s site) followsRenames() {
 	p.wantPart("main", "auth 1.0.0 renamed")
 	s.tesd("delete", "login")
 	p.wantPart("main", "auth 1.0.0 deleted")
+	s.visit(p, "compare?from=2&to=3")
+	p.wantPart("tes-list", "1.0.0 as auth")
 
 	s.tesd("create", "accounts", "2.0.0")
 	s.visit(p, "history?entity=accounts")
