@@ -6,8 +6,9 @@ import (
 	"slices"
 )
 
-// Up to 0.14.0, a backup had the lowest level that its content needed, and neither the contents of a bump or a reservation nor
-// tableKept raised that. A state below [ProductLevel] can therefore have both, and every rule that reads them must check for its feature.
+// Up to 0.14.0, a backup had the lowest level that its content needed, and neither the contents of
+// a bump or a reservation nor tableKept raised that. A state below [ProductLevel] can therefore
+// have both, and every rule that reads them must check for its feature.
 //
 // For example, shop pins auth 1.1.0, which marks that version as kept. Release 0.6.0 restores a backup of that state, and ignores the
 // mark: a revert with Reuse frees 1.1.0, and the next bump gets it again. After an upgrade, this build replays those two commands. If it

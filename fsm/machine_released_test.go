@@ -191,8 +191,9 @@ func TestReleasedSnapshots(t *testing.T) {
 // TestReleasedBackups checks that a released backup is read completely, and that the same state still gives the same backup.
 //
 // A case is a directory in testdata/LEVEL/histories.zip, with a backup and a snapshot that an earlier release wrote of one state.
-// Both must give the same state hash. The backup may have a lower level. Each of the two that has its level is restored and
-// written as a backup, which must equal the stored one byte for byte, so that the release can read it.
+// Both must give the same state hash. The backup may have a lower level. Each of the two that has
+// its level is restored and written as a backup, which must equal the stored one byte for byte, so
+// that the release can read it.
 func TestReleasedBackups(t *testing.T) {
 	for _, level := range []string{"level-8", "level-9", "level-10", "level-11", "level-12"} {
 		t.Run(level, func(t *testing.T) { forEachHistory(t, level, testReleasedBackup) })

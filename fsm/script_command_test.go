@@ -62,7 +62,7 @@ func newStage(t *testing.T) *stage {
 //	rotate NEW [from OLD], signing-keys      another key signs from then on; shows which signed what
 //	advance DURATION, jump DURATION          time passes, in entries ten minutes apart or at once; jump may go back
 //	expire                                   ends the leases that were not renewed since the last expire
-//	restore-backup [at LEVEL]                continues from a backup, to which an older release may have given a lower level
+//	restore-backup [at LEVEL]                continues from a backup, whose level may be lower
 //	snapshot-and-restore, show, history [ID] [after N], receipt N, registries, keys,
 //	reservations [all], versions [ID] [ref PREFIX], at REVISION
 //

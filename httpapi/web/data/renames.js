@@ -4,7 +4,8 @@ import { api, APIError, fitsInPath } from './api.js'
 
 /**
  * @typedef {{id: string, formerIds: string[], deletedIds?: string[], entity?: import('./entities.js').Entity}} Identity
- *   id is the entity's latest one. If the entity was deleted, id is the one that was asked for, and deletedIds has all after a rename.
+ *   id is the entity's latest one. If the entity was deleted, id is the one that was asked for,
+ *   and deletedIds has all of them after a rename.
  * @typedef {{entityId: string, oldEntityId?: string, oldVersion: string | null, newVersion: string | null}} Difference
  */
 

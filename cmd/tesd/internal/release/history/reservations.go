@@ -106,7 +106,8 @@ func reservedRelease(pr *plan.Project, found Reservation, allocations reservedVe
 	return r
 }
 
-// statusInCluster returns the status that the cluster shows for a reservation. It counts a [Freed] one as [Failed].
+// statusInCluster returns the status that the cluster shows for a reservation. It counts a [Freed]
+// one as [Failed].
 func statusInCluster(reservation *client.Reservation, allocations reservedVersions) Status {
 	claim := reservation.Release
 	switch {
