@@ -205,7 +205,7 @@ func (n *Node) found(ctx context.Context, c *consensus) error {
 		}
 	}
 	if n.cfg.Admin != nil {
-		n.log.Info("admin_appointed", "token", admin.Name)
+		n.log.Info("admin_appointed", "tokenName", admin.Name)
 	}
 	return nil
 }

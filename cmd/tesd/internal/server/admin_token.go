@@ -52,7 +52,7 @@ func newAdmin(dataDir, name string, log hclog.Logger) (fsm.Grant, error) {
 		path = absolute
 	}
 	usage := "export TESD_TOKEN=$(cat " + phrase.ShellQuote(path) + ")"
-	log.Warn("admin_token_written", "file", path, "token", name, "usage", usage)
+	log.Warn("admin_token_written", "file", path, "tokenName", name, "usage", usage)
 	return fsm.Grant{Name: name, Secret: sha256.Sum256([]byte(token)), Rules: []fsm.Rule{{Verb: fsm.VerbAdmin}}}, nil
 }
 
@@ -93,7 +93,7 @@ func (m *member) addAdmin(ctx context.Context, dataDir string) error {
 		case err == nil && result.Refusal != nil:
 			return fmt.Errorf("adding an administrator: %w", result.Refusal)
 		case err == nil:
-			m.log.Info("admin_added", "token", grant.Name)
+			m.log.Info("admin_added", "tokenName", grant.Name)
 			return nil
 		}
 		select {
