@@ -21,6 +21,7 @@ type EntityMatch struct {
 	CurrentVersion string `json:"currentVersion" doc:"The version that the entity has now."`
 	Description    string `json:"description,omitzero" doc:"The free-form text of its definition."`
 	Version        string `json:"version,omitzero" doc:"The version that the search has named, if any."`
+	State          string `json:"state,omitzero" format:"released|reserved|abandoned|reverted" doc:"The state of that version."`
 }
 
 // An AllEntitiesResponse is one page of a search of all registries.

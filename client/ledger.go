@@ -114,6 +114,7 @@ func (c *Client) Releases(ctx context.Context, o ReleasesOptions, options ...Rea
 type AtResponse struct {
 	Revision uint64          `json:"revision" doc:"The revision that the registry had at the point."`
 	Versions []EntityVersion `json:"versions" doc:"The current version of each entity that existed then, sorted by id."`
+	Jumps    []Jump          `json:"jumps,omitzero" doc:"Present if a restore or a rollback has lost that time. Other versions may then have been current."`
 }
 
 // An EntityVersion is the version of one entity.

@@ -94,26 +94,6 @@ func (r Registry) Skipped(revision uint64) bool {
 // state before it.
 func (r Registry) Lost(revision uint64) bool { return r.Skipped(revision) && r.Skipped(revision+1) }
 
-// A Jump is a run of revisions that a restore or a rollback has skipped.
-type Jump struct{ First, Last uint64 }
-
-// Jumps returns the jumps that follow a kept transaction and reach into the revisions above after,
-// up to and including until. A jump counts once a transaction stands above it, so that the history
-// changes only with the revision.
-func (r Registry) Jumps(after, until uint64) (jumps []Jump) {
-	h := &r.registry.history
-	for i := h.Find(after); i < len(h.Full); i++ { // revisions skip only between blocks
-		if h.At(i+1).Count == 0 {
-			break
-		}
-		first, next := h.At(i).First+uint64(h.At(i).Count), h.At(i+1).First
-		if first < next && first > r.registry.oldest && after < next-1 && first <= until {
-			jumps = append(jumps, Jump{First: first, Last: next - 1})
-		}
-	}
-	return jumps
-}
-
 // Before returns a revision that n transactions follow, up to and including another revision.
 func (r Registry) Before(revision, n uint64) uint64 {
 	rank := r.registry.history.Rank(revision)

@@ -40,11 +40,18 @@ func (r Registry) PreviousReleases(versions []EntityVersion) ([]string, error) {
 func (r Registry) IsReverted(revision uint64) bool { return r.registry.holds.reverted(revision) }
 
 // RevertOf returns the revision that has reverted a transaction, and those of its versions that are
-// still released, as ENTITY@VERSION. It returns 0 unless t is reverted, and is no revert itself.
+// still released, as ENTITY@VERSION. It returns 0 unless t is reverted.
 func (r Registry) RevertOf(t *Transaction) (revision uint64, kept []string) {
 	mark := r.registry.holds.mark(t.Revision)
-	if !mark.undone {
+	if !r.IsReverted(t.Revision) {
 		return 0, nil
+	}
+	if mark.original != 0 { // t is a revert, and the next one in its chain has reverted it
+		r.registry.holds.reverts.Ascend(t.Revision+1, func(later uint64, other revertMark) bool {
+			revision = later
+			return other.original != mark.original
+		})
+		return revision, nil
 	}
 	stands := func(e ledgerEntry) bool { return e.state == VersionReleased && e.revision == t.Revision }
 	for _, c := range t.Changes {

@@ -53,6 +53,9 @@ type Reservation struct {
 	Outcome Outcome       // Outcome says how the latest attempt at a release went.
 	Uploads []Upload      // Uploads lists a release's uploads, in the order of its versions.
 	Runs    []string      // Runs lists the runs with a lease, oldest lease first.
+
+	// HasHadRuns reports that it is a release, or is unfinished and has had a job.
+	HasHadRuns bool
 }
 
 // WasClosed reports whether an [Undo] has made the reservation [Freed], and so has freed no version.
@@ -65,6 +68,7 @@ func (v *Reservation) WasClosed() bool {
 func (r Registry) addRelease(found *Reservation, v *reservation) {
 	found.Status = r.registry.status(v)
 	found.Runs = r.registry.ledger.runs(v.number)
+	found.HasHadRuns = r.registry.ledger.hasRuns(v.number)
 	found.Outcome = r.registry.ledger.outcome(v.number)
 	release := r.registry.ledger.release(v.number)
 	if release == nil {

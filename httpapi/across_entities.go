@@ -64,16 +64,16 @@ func parseEntitySearch(in *input) (p entitySearch) {
 
 // match ranks an entity, and returns the version that the search names, if any. The page filters
 // its lists by the same rules; see web/data/search.js.
-func (p *entitySearch) match(r fsm.Registry, e *fsm.Entity) (best rank, version string) {
+func (p *entitySearch) match(r fsm.Registry, e *fsm.Entity) (best rank, version *fsm.VersionInfo) {
 	if len(p.words) != 1 && !strings.Contains(p.text, "=") {
 		if whole := rankOf(r, e, p.text); whole != noMatch {
-			return whole, ""
+			return whole, nil
 		}
 	}
 	for terms, words := 1, p.words; len(words) > 0; terms++ {
 		found, length, named := matchTerm(r, e, words)
 		if terms > maxSearchTerms || found == noMatch && !strings.Contains(strings.ToLower(r.ID()), strings.ToLower(words[0])) {
-			return noMatch, ""
+			return noMatch, nil
 		}
 		if found != noMatch {
 			best = min(cmp.Or(best, found), found)
@@ -87,12 +87,12 @@ func (p *entitySearch) match(r fsm.Registry, e *fsm.Entity) (best rank, version 
 }
 
 // matchTerm ranks an entity by the first term of a search, and says how many words that has.
-func matchTerm(r fsm.Registry, e *fsm.Entity, words []string) (_ rank, length int, version string) {
+func matchTerm(r fsm.Registry, e *fsm.Entity, words []string) (_ rank, length int, version *fsm.VersionInfo) {
 	if key, _, ok := strings.Cut(words[0], "="); ok && key != "" {
 		value, has := e.Labels[key]
 		label := strings.Fields(key + "=" + strings.TrimSpace(value))
 		if has && slices.Equal(label, words[:min(len(label), len(words))]) {
-			return rankDescription, len(label), ""
+			return rankDescription, len(label), nil
 		}
 		// The term may still occur in a text, but a part of a label does not count.
 		e = &fsm.Entity{ID: e.ID, DisplayName: e.DisplayName, Description: e.Description}
@@ -101,12 +101,12 @@ func matchTerm(r fsm.Registry, e *fsm.Entity, words []string) (_ rank, length in
 		if found := rankOf(r, e, strings.ToLower(name)); found != noMatch {
 			for v := range r.Versions(fsm.VersionFilter{EntityID: e.ID, Version: wanted}) {
 				if strings.TrimPrefix(v.Version, "v") == strings.TrimPrefix(wanted, "v") {
-					return found, 1, v.Version
+					return found, 1, &v
 				}
 			}
 		}
 	}
-	return rankOf(r, e, strings.ToLower(words[0])), 1, ""
+	return rankOf(r, e, strings.ToLower(words[0])), 1, nil
 }
 
 // rankOf says how well an entity matches a text in lower case.
@@ -156,10 +156,14 @@ func (c *call) allEntities(registries []fsm.Registry, p entitySearch) (*response
 			if key.rank == noMatch || len(byRank[key.rank]) > p.limit || key.compare(p.after) <= 0 {
 				continue
 			}
-			byRank[key.rank] = append(byRank[key.rank], match{key, client.EntityMatch{
+			m := client.EntityMatch{
 				RegistryID: r.ID(), ID: e.ID, DisplayName: e.DisplayName, Type: string(e.Type), CurrentVersion: e.CurrentVersion,
-				Description: e.Description, Version: version,
-			}})
+				Description: e.Description,
+			}
+			if version != nil {
+				m.Version, m.State = version.Version, version.State.String()
+			}
+			byRank[key.rank] = append(byRank[key.rank], match{key, m})
 		}
 	}
 	var resp client.AllEntitiesResponse

@@ -7,6 +7,7 @@ import (
 	"encoding/json/v2"
 	"fmt"
 	"iter"
+	"slices"
 	"strconv"
 	"time"
 
@@ -26,8 +27,9 @@ type page struct {
 	receipts   bool
 	related    bool
 
-	since, until *point // or nil
-	end          uint64 // the last revision that the page may contain
+	since, until *point    // or nil
+	end          uint64    // the last revision that the page may contain
+	from, to     fsm.Point // the whole period
 }
 
 func parsePage(in *input) (p page) {
@@ -53,7 +55,14 @@ func (c *call) history(r fsm.Registry, p page) (*response, error) {
 		return nil, err
 	}
 	tail := fmt.Sprintf(`],"revision":%d,"oldestRevision":%d`, r.Revision(), r.OldestRevision())
-	if jumps := p.jumps(r); jumps != nil {
+	jumps, err := c.jumpsBetween(r, p.from, p.to)
+	if err != nil {
+		return nil, err
+	}
+	if p.afterGiven || p.last > 0 { // the page may begin within the period
+		jumps = slices.DeleteFunc(jumps, func(j client.Jump) bool { return j.Last <= p.after })
+	}
+	if len(jumps) > 0 {
 		list, _ := json.Marshal(jumps) // it has only numbers
 		tail += `,"jumps":` + string(list)
 	}
@@ -72,18 +81,6 @@ func (c *call) history(r fsm.Registry, p page) (*response, error) {
 		},
 		head: `{"events":[`, tail: tail,
 	}.page(c)
-}
-
-// jumps returns those of the period.
-func (p *page) jumps(r fsm.Registry) (jumps []client.Jump) {
-	until := uint64(noRevision)
-	if p.until != nil {
-		until = p.end
-	}
-	for _, jump := range r.Jumps(p.after, until) {
-		jumps = append(jumps, client.Jump(jump))
-	}
-	return jumps
 }
 
 // addRelated adds to the event of a transaction what only other transactions can tell.
@@ -197,12 +194,13 @@ func (p *page) resolveRange(r fsm.Registry) (err error) {
 		return lost(client.CodeRevisionNotFound, "?after", p.after, r)
 	}
 	p.after, p.end = min(p.after, r.Revision()), r.Revision()
+	p.to = fsm.Point{Revision: noRevision}
 	if p.since != nil {
 		since, err := p.since.resolve(r)
 		if err != nil {
 			return err
 		}
-		p.after = max(p.after, since)
+		p.after, p.from = max(p.after, since), p.since.place(since)
 		if p.after+1 < r.OldestRevision() {
 			return p.since.dropped(r)
 		}
@@ -211,6 +209,7 @@ func (p *page) resolveRange(r fsm.Registry) (err error) {
 		if p.end, err = p.until.resolve(r); err != nil {
 			return err
 		}
+		p.to = p.until.place(p.end)
 		if p.end > 0 && p.end < r.OldestRevision() {
 			return p.until.dropped(r)
 		}

@@ -198,6 +198,10 @@ func (c *call) at(r fsm.Registry, p *point) (*response, error) {
 		return nil, err
 	}
 	defer leave()
+	jumps, err := c.jumpsBetween(r, p.place(revision), p.place(revision))
+	if err != nil {
+		return nil, err
+	}
 	versions, err := r.VersionsAt(revision)
 	switch {
 	case errors.Is(err, fsm.ErrCompacted):
@@ -207,7 +211,7 @@ func (c *call) at(r fsm.Registry, p *point) (*response, error) {
 	case c.clientHas(r.Revision()):
 		return notModified(), nil
 	}
-	resp := client.AtResponse{Revision: revision, Versions: make([]client.EntityVersion, len(versions))}
+	resp := client.AtResponse{Revision: revision, Versions: make([]client.EntityVersion, len(versions)), Jumps: jumps}
 	for i, v := range versions {
 		resp.Versions[i] = client.EntityVersion(v)
 	}

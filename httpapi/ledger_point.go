@@ -3,6 +3,7 @@ package httpapi
 import (
 	"errors"
 	"fmt"
+	"strconv"
 	"strings"
 	"time"
 
@@ -70,6 +71,29 @@ func (p *point) resolve(r fsm.Registry) (uint64, error) {
 		return 0, p.fail(client.CodeRevisionNotFound, "registry %q has no revision %d; the latest is %d", r.ID(), p.revision, r.Revision())
 	}
 	return p.revision, nil
+}
+
+// place returns the point as package fsm has it, given the result of resolve. A time stays a time,
+// because all of a lost period resolves to one revision.
+func (p *point) place(revision uint64) fsm.Point {
+	if p.time != nil {
+		return fsm.Point{Time: p.time.UnixMilli()}
+	}
+	return fsm.Point{Revision: revision}
+}
+
+// jumpsBetween returns the jumps that an answer about a period must name. A rollback adds one without
+// a new revision, so it also goes into the ETag.
+func (c *call) jumpsBetween(r fsm.Registry, a, b fsm.Point) (list []client.Jump, _ error) {
+	jumps, err := r.Jumps(a, b)
+	if err != nil {
+		return nil, fmt.Errorf("reading the history: %w", err)
+	}
+	for _, jump := range jumps {
+		list = append(list, client.Jump(jump))
+		c.etagVariant = strconv.FormatUint(jump.Last, 10)
+	}
+	return list, nil
 }
 
 // resolveRelease returns the revision that released the point's version.

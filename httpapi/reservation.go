@@ -202,6 +202,7 @@ func reservationOf(v *fsm.Reservation) client.Reservation {
 	if v.Release == nil {
 		r.JobStatus = client.ReleaseStatus(v.Status)
 	}
+	r.JobGone = v.HasHadRuns && v.Status == ""
 	if end := v.End; end != nil {
 		r.EndedAt = end.Timestamp
 		r.Ref = cmp.Or(client.RefOf(end.Request), r.Ref)

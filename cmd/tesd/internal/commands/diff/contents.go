@@ -75,6 +75,8 @@ func (df differ) diffContents(ctx context.Context, versions [2]client.ReleaseInf
 	all := resp.Changes
 
 	// These warnings hold whichever entities the filter keeps.
+	d.Jumps = resp.Jumps
+	lookup.WarnOfJumps(df.r, d.Jumps)
 	for side, v := range versions {
 		warnOfUnreleased(df.r, d, df.points[side], v)
 	}

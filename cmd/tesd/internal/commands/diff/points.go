@@ -26,6 +26,8 @@ type pointDiff struct {
 	Lacking   []string           `json:"lacking,omitzero"`   // the versions of those products that have no contents, whatever the filter
 	Truncated bool               `json:"truncated,omitzero"` // without Contents, all releases are listed, but hotfixes were not checked
 
+	Jumps []client.Jump `json:"jumps,omitzero"` // the restores and rollbacks in between
+
 	// Own compares the two named versions of one entity, unless both have contents. In JSON, Changes may have other versions of it,
 	// because a hotfix never becomes current.
 	Own *client.PinChange `json:"own,omitzero"`
@@ -200,7 +202,9 @@ func (df differ) changesOfPoints(ctx context.Context) (*pointDiff, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &pointDiff{From: revisions[0], To: revisions[1], Changes: changes, nonCurrentID: nonCurrentID}, nil
+	jumps, err := lookup.JumpsBetween(ctx, df.r, df.c, df.points[0], df.points[1])
+	lookup.WarnOfJumps(df.r, jumps)
+	return &pointDiff{From: revisions[0], To: revisions[1], Changes: changes, Jumps: jumps, nonCurrentID: nonCurrentID}, err
 }
 
 // warnOfNonCurrent warns if d has a named version that was not current, beside the current versions of other entities.

@@ -101,6 +101,7 @@ func printHistory(ctx context.Context, r *cli.Remote, o client.HistoryOptions) e
 		err = p.EndStream(last, shown)
 	} else {
 		writeEndOfHistory(p, last, shown)
+		defer lookup.WarnOfJumps(r, last.Jumps) // below the table
 	}
 	return cmp.Or(err, r.Write(p.Bytes()))
 }
@@ -192,10 +193,6 @@ func writeEndOfHistory(p *cli.Page, h *client.HistoryResponse, shown int) {
 	p.Line("%s; the registry is at revision %d", cli.Count(shown, "transaction", "transactions"), h.Revision)
 	if h.OldestRevision > 1 {
 		p.Line("revisions before %d are no longer kept", h.OldestRevision)
-	}
-	for _, jump := range h.Jumps {
-		p.Line("the cluster was restored or rolled back after revision %d; revisions %d to %d are lost or unused",
-			jump.First-1, jump.First, jump.Last)
 	}
 	if h.Next != 0 {
 		p.Line("there are more: --after %d", h.Next)

@@ -3,6 +3,7 @@ package ledger
 import (
 	"cmp"
 	"context"
+	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
@@ -129,6 +130,13 @@ func listReleases(ctx context.Context, r *cli.Remote, q versionQuery) error {
 	list, err := collectReleases(ctx, r, c, q)
 	if err != nil {
 		return err
+	}
+	if !q.since.IsZero() && !r.AllRegistries {
+		jumps, err := lookup.JumpsBetween(ctx, r, c, q.since.Format(time.RFC3339Nano), "")
+		if err != nil {
+			return err
+		}
+		lookup.WarnOfJumps(r, jumps)
 	}
 	return printReleases(r, list, q.ReleasesOptions, nil)
 }

@@ -40,6 +40,9 @@ func isPoint(text string) bool {
 // VersionsAt returns the versions that were current at a point.
 func VersionsAt(ctx context.Context, r *cli.Remote, c *client.Client, point string) (*client.AtResponse, error) {
 	at, _, err := VersionsAtRelease(ctx, r, c, point)
+	if err == nil {
+		WarnOfJumps(r, at.Jumps)
+	}
 	if id, version, isRelease := wire.SplitRelease(point); err == nil && isRelease && HasContents(ctx, r, c, id, version) {
 		r.Tell("tesd: these are the versions that were current when %s was added to the registry, not its contents. To see its contents, run %q.\n",
 			cli.Printable(point), r.Suggest("show", []string{point}))
@@ -71,6 +74,31 @@ func VersionsAtRelease(ctx context.Context, r *cli.Remote, c *client.Client, poi
 	}
 	r.Tell("%s is revision %d, where the current version of %s was %s.\n", point, at.Revision, id, at.Versions[i].Version)
 	return at, &client.EntityVersion{EntityID: at.Versions[i].EntityID, Version: named.Version}, nil
+}
+
+// WarnOfJumps says that an answer may be incomplete, because it touches the time that the jumps have lost.
+func WarnOfJumps(r *cli.Remote, jumps []client.Jump) {
+	for _, j := range jumps {
+		lost := "that time" // a node of 0.14.0 sends no times
+		if j.Since != 0 {
+			lost = cli.TimeText(j.Since) + " to " + cli.TimeText(j.Until)
+		} else if j.Until != 0 {
+			lost = "before " + cli.TimeText(j.Until)
+		}
+		r.WarnOnce("the cluster was restored or rolled back after revision %d, so changes from %s may be missing.", j.First-1, lost)
+	}
+}
+
+// JumpsBetween returns the jumps that touch the period between two points. An empty one means now.
+func JumpsBetween(ctx context.Context, r *cli.Remote, c *client.Client, a, b string) ([]client.Jump, error) {
+	page, err := c.History(ctx, client.HistoryOptions{Since: a, Until: b, Limit: 1}, r.Freshness()...)
+	if wire.HasCode(err, client.CodeRevisionCompacted) { // the period begins before the history, so all of that counts
+		page, err = c.History(ctx, client.HistoryOptions{Until: b, Limit: 1}, r.Freshness()...)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return page.Jumps, nil
 }
 
 // PointHelp explains points in the help of the commands that take one.

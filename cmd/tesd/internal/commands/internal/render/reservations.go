@@ -42,10 +42,13 @@ func FailureText(v *client.Reservation) string {
 }
 
 // ProgressText says how far a release has got. Of another reservation, it says only that a job is
-// running. It returns "" if there is nothing to say.
+// running or has gone. It returns "" if there is nothing to say.
 func ProgressText(v *client.Reservation) string {
 	if v.JobStatus == client.StatusRunning {
 		return "running"
+	}
+	if v.JobGone {
+		return "its job has gone"
 	}
 	switch v.Status() {
 	case "", client.StatusCommitted:
