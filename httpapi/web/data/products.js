@@ -30,6 +30,7 @@ import { identify } from './renames.js'
  * @property {PinChange[]} changes the first is that of the entity itself
  * @property {string[]} [lacking] the sides that have no contents; changes then has no components
  * @property {boolean} [truncated]
+ * @property {import('../parts/receipts.js').Jump[]} [jumps]
  */
 
 const hitsPerPage = 200

@@ -172,6 +172,13 @@ class Store extends EventTarget {
     return this.complete ? this.#latestIds.get(id, this.index) : undefined
   }
 
+  /** Returns the entity with an id, or else those with that name. @param {string} text */
+  find(text) {
+    const entity = this.entities.get(text)
+    if (entity) return [entity]
+    return this.complete && text ? this.index.list.filter((e) => e.displayName.toLowerCase() === text.toLowerCase()) : []
+  }
+
   /** Returns the last transaction that changed an entity, or starts fetching it. @param {string} id */
   lastChange(id) {
     const { lastChanges } = this.#replica

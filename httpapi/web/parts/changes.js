@@ -6,7 +6,7 @@ import { List, versionCell } from './list.js'
 
 /** @typedef {import('../data/entities.js').Change} Change */
 /** @typedef {import('../data/renames.js').Rename} Rename */
-/** @typedef {Change & {note?: string, formerId?: string}} Row */
+/** @typedef {Change & {note?: string, formerId?: string, isSkipped?: boolean}} Row */
 /** @typedef {{entityId?: string, targets?: Request[], requests?: Request[]} & Record<string, any>} Request */
 
 /** Flattens a request into itself, the bumps of a batch, and all targets. @param {Request} request @returns {Request[]} */
@@ -51,7 +51,8 @@ export function versionsOf({ kind = 'bump', changes, allocated, reserved, rename
   const pending = ['reserve', 'join', 'progress', 'abandon'].includes(kind)
   return all.map((c) => {
     const row = { ...c, cause: c.cause ?? implied(c.entityId) }
-    if (kept) return { ...row, note: kept.includes(`${c.entityId}@${c.newVersion}`) ? 'not reverted' : 'withdrawn' }
+    if (kept?.includes(`${c.entityId}@${c.newVersion}`)) return { ...row, note: 'not reverted', isSkipped: true }
+    if (kept) return { ...row, note: 'withdrawn' }
     if (pending || kind === 'contents' || current.has(`${c.entityId} ${c.newVersion}`)) return row
     if (kind === 'record') return { ...row, note: 'recorded', oldVersion: null } // a record has no base version
     return { ...row, note: 'not current' }
@@ -60,6 +61,8 @@ export function versionsOf({ kind = 'bump', changes, allocated, reserved, rename
 
 /** Says why an entity has moved. @param {string} name of the cause */
 export const becauseOf = (name) => el('small', {}, 'because of ', el('bdi', {}, name))
+
+export const skippedRemark = () => el('small', {}, 'it had changed before the revert')
 
 /** @param {string} formerId */
 export const renamedFrom = (formerId) => el('small', {}, 'renamed from ', el('bdi', {}, formerId))
@@ -91,9 +94,9 @@ export function byCause(rows) {
 /** Returns a table for the result of byCause. @param {string} label @returns {List<{row: Row, key: number, depth: number}>} */
 export const changeList = (label) => new List(label, ['Name', 'Old', 'New'],
   ({ row, key, depth }) => [`${label} ${key}`, row, depth, row.cause && store.name(row.cause)],
-  ([, { entityId, displayName, oldVersion, newVersion, note, formerId }, depth, causeName]) => {
+  ([, { entityId, displayName, oldVersion, newVersion, note, formerId, isSkipped }, depth, causeName]) => {
     const [link, id] = entityLink(entityId, displayName)
-    const remark = causeName ? becauseOf(causeName) : formerId && renamedFrom(formerId)
+    const remark = (isSkipped && skippedRemark()) || (causeName ? becauseOf(causeName) : formerId && renamedFrom(formerId))
     return el('tr', {},
       el('th', { scope: 'row' }, el('div', { class: 'tree' }, Array.from({ length: Math.min(depth, 6) }, () => el('i')),
         el('div', {}, link, remark || id))),

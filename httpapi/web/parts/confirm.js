@@ -9,7 +9,7 @@ import { whileSaving } from './saving.js'
  * @property {string} verb
  * @property {any} subject
  * @property {(checked: boolean) => any} effect says what confirming does
- * @property {{label: string, required: boolean}} [checkbox]
+ * @property {{label: string, required?: boolean, disabled?: boolean}} [checkbox]
  * @property {(checked: boolean) => any} [buttons] stand between the verb and Cancel
  * @property {boolean} [removes] whether the verb is drawn as a danger
  * @property {(checked: boolean) => Promise<unknown>} act must throw a Conflict, and change nothing,
@@ -24,7 +24,7 @@ import { whileSaving } from './saving.js'
  * @param {HTMLElement} view @param {Question} question
  */
 export function ask(view, { verb, subject, effect, checkbox, buttons, removes, act, writer, onConflict }) {
-  const box = el('input', { type: 'checkbox', onchange: render })
+  const box = el('input', { type: 'checkbox', disabled: checkbox?.disabled, onchange: render })
   const explanation = el('p', { 'aria-live': 'polite' })
   const problem = el('p', { class: 'bad', role: 'alert' })
   const button = el('button', { type: 'button', class: removes ? 'main danger' : 'main', onclick: run }, verb)
@@ -37,6 +37,7 @@ export function ask(view, { verb, subject, effect, checkbox, buttons, removes, a
 
   function render() {
     button.disabled = Boolean(checkbox?.required) && !box.checked
+    patch(problem) // it was about the other choice
     patch(explanation, effect(box.checked))
     patch(actions, button, buttons?.(box.checked), cancel)
   }

@@ -36,6 +36,16 @@ function showAt(controls, message, text) {
   return true
 }
 
+/** Returns the id of the entity that a link names, or else its text. @param {{value: string}} control */
+function linkedId({ value }) {
+  const found = store.find(value.trim())
+  return found.length === 1 ? found[0].id : value.trim()
+}
+
+/** Says why a link names no single entity. @param {string} text */
+const linkProblem = (text) =>
+  (store.find(text).length > 1 ? `Several entities have the name "${text}". Enter an id.` : `No entity has the name or id "${text}".`)
+
 /** Says what is wrong with a link to a former id. @param {string} id @param {Map<string, string>} latestIds */
 function formerIdProblem(id, latestIds) {
   const latest = latestIds.get(id) ?? id
@@ -52,7 +62,7 @@ export class EntityForm extends HTMLElement {
     description: el('textarea', { rows: 2, placeholder: 'Optional' }),
     scheme: textInput({ list: 'schemes', placeholder: 'semver' }),
     type: el('select', {}, Object.keys(types).map((type) => el('option', {}, type))),
-    parentVersionId: textInput({ list: 'ids', placeholder: 'Optional: the id of an entity' }),
+    parentVersionId: textInput({ list: 'ids', placeholder: 'Optional: name or id' }),
     group: textInput({ placeholder: 'Optional' }),
   }
   #listed = el('input', { type: 'checkbox', id: 'listed', oninput: () => this.#onChange({ displayInUi: this.#listed.checked }) })
@@ -120,8 +130,10 @@ export class EntityForm extends HTMLElement {
     const name = path === 'currentVersion' && this.#onlyNew.hidden ? 'scheme' : path
     const [, control] = Object.entries(this.#texts).find(([field]) => field === name) ?? []
     if (!control || control.disabled) return false
-    const renamed = about === 'MISSING_PARENT' && formerIdProblem(control.value.trim(), latestIds)
-    return showAt([control], /** @type {Element} */ (control.nextElementSibling), `${labels[name]}: ${renamed || text}`)
+    const id = linkedId(control)
+    const lacksParent = name === 'parentVersionId' && about !== 'CYCLE' && !store.entities.has(id)
+    const problem = lacksParent && (formerIdProblem(id, latestIds) || linkProblem(id))
+    return showAt([control], /** @type {Element} */ (control.nextElementSibling), `${labels[name]}: ${problem || text}`)
   }
 
   /** @param {string} key of the label whose value is wrong, or "" for an error about the keys @param {string} text */
@@ -136,10 +148,10 @@ export class EntityForm extends HTMLElement {
    */
   #showDependencyErrors(text, latestIds) {
     const inputs = Array.from(this.#dependencies.querySelectorAll('input')).filter((input) => input.value.trim())
-    const ids = inputs.map((input) => input.value.trim())
+    const ids = inputs.map(linkedId)
     const problemAt = (/** @type {number} */ i) => {
       if (ids[i] === this.#texts.id.value.trim()) return `"${ids[i]}" is this entity itself.`
-      if (!store.entities.has(ids[i])) return formerIdProblem(ids[i], latestIds) || `No entity has the id "${ids[i]}".`
+      if (!store.entities.has(ids[i])) return formerIdProblem(ids[i], latestIds) || linkProblem(ids[i])
       return ids.indexOf(ids[i]) < i ? `"${ids[i]}" is listed twice.` : ''
     }
     const wrong = [...ids.keys()].filter(problemAt)
@@ -163,7 +175,7 @@ export class EntityForm extends HTMLElement {
   #field(name, hint) {
     const control = this.#texts[name]
     control.id = `field-${name}`
-    control.oninput = () => this.#onChange({ [name]: control.value.trim() })
+    control.oninput = () => this.#onChange({ [name]: name === 'parentVersionId' ? linkedId(control) : control.value.trim() })
     control.setAttribute('aria-describedby', hint ? `${name}-error ${name}-hint` : `${name}-error`)
     return el('div', { class: 'field' }, el('label', { for: control.id }, labels[name]), control,
       el('p', { id: `${name}-error`, class: 'bad' }), hint && el('small', { id: `${name}-hint` }, hint))
@@ -171,7 +183,7 @@ export class EntityForm extends HTMLElement {
 
   /** Adds a row to the dependencies, and returns its input. @param {string} id @param {string} from */
   #addDependency(id, from) {
-    const input = textInput({ list: 'ids', value: id, placeholder: 'The id of an entity', 'aria-label': 'Dependency', 'aria-describedby': 'dependsOn-error' })
+    const input = textInput({ list: 'ids', value: id, placeholder: 'Name or id', 'aria-label': 'Dependency', 'aria-describedby': 'dependsOn-error' })
     const step = Object.assign(el('select', { 'aria-label': 'The bumps that it follows' }, options(steps)), { value: from })
     const remove = () => {
       unmark(input)
@@ -187,7 +199,7 @@ export class EntityForm extends HTMLElement {
   #changeDependencies() {
     const rows = Array.from(this.#dependencies.children, (row) => {
       const [id, from] = /** @type {HTMLInputElement[]} */ ([...row.children])
-      return { from: from.value, id: id.value.trim() } // in the order of a response, because drafts are compared as JSON
+      return { from: from.value, id: linkedId(id) } // in the order of a response, because drafts are compared as JSON
     })
     this.#onChange({ dependsOn: rows.filter(({ id }) => id) })
   }

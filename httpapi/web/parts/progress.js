@@ -5,18 +5,20 @@ import { el, tag } from './dom.js'
 /**
  * @typedef {{step: string, entityId?: string, exitStatus?: number}} Failure
  * @typedef {{source: {repository?: string, branch?: string, commit: string}, commit?: string, uploads?: {entityId: string}[],
- *   status?: string, failure?: Failure, url?: string, supersededBy?: number}} ReleaseState
+ *   status?: string, failure?: Failure, url?: string, supersededBy?: number, runs?: string[]}} ReleaseState
  * @typedef {{reservation: number, transactionId?: string, actor: string, reason: string, ref: string, since: number, endedAt?: number,
  *   reserved: import('../data/entities.js').Change[], state: string, freed?: boolean, closed?: boolean, release?: ReleaseState,
- *   jobStatus?: string}} Reservation
+ *   jobStatus?: string, jobGone?: boolean}} Reservation
  */
 
 /**
- * Returns reserved, running, failed, superseded, overtaken, abandoned, freed, closed, committed or reverted.
+ * Returns reserved, running, interrupted, failed, superseded, overtaken, abandoned, freed, closed, committed or reverted.
  * A reservation that no job holds has only a state.
  * @param {Reservation} r
  */
-export function statusOf({ state, freed, closed, release, jobStatus }) {
+export function statusOf({ state, freed, closed, release, jobStatus, jobGone }) {
+  if (jobGone) return 'interrupted'
+  if (jobStatus === 'running' && state === 'abandoned') return state
   if (jobStatus) return jobStatus
   if (closed) return 'closed'
   if (freed) return 'freed'
@@ -26,11 +28,14 @@ export function statusOf({ state, freed, closed, release, jobStatus }) {
   return state === 'open' ? 'running' : state
 }
 
+/** Reports whether a job holds a lease, which it can even on an abandoned reservation. @param {Reservation} r */
+export const jobRuns = (r) => r.jobStatus === 'running' || Boolean(r.release?.runs?.length)
+
 /** Reports whether a job can take or lose a lease, and so change the status without a transaction. @param {Reservation} r */
-export const dependsOnLeases = (r) => !r.release && (r.state === 'open' || r.jobStatus === 'running')
+export const dependsOnLeases = (r) => (r.state === 'open' ? !r.release : jobRuns(r))
 
 /** @type {Record<string, string>} */
-const tones = { failed: 'bad', running: 'busy', committed: 'good' }
+const tones = { failed: 'bad', interrupted: 'warn', running: 'busy', committed: 'good' }
 
 /** @param {string} [status] see statusOf */
 export const statusTone = (status = '') => tones[status]
@@ -52,6 +57,12 @@ export function packagesOf(r) {
     return r.release ? 'upload not reported' : 'not released'
   }
   return r.reserved.map((change) => ({ ...change, state: stateOf(change.entityId) }))
+}
+
+/** Says what the job does, if the status alone would not tell. @param {Reservation} r */
+export function jobNote(r) {
+  if (r.jobGone) return 'Its job has gone without a result. It was killed, or cannot reach the cluster.'
+  return jobRuns(r) && r.state === 'abandoned' ? 'It was abandoned, but its job is still running.' : undefined
 }
 
 /** Says why a release has failed. @param {Reservation} r */

@@ -4,7 +4,7 @@ import { api, APIError } from '../data/api.js'
 import { renamesIn } from '../data/renames.js'
 import { verify } from '../data/verify.js'
 import { parts } from './changes.js'
-import { el, tag } from './dom.js'
+import { el, tag, utc } from './dom.js'
 import { statusOf } from './progress.js'
 
 /** @typedef {import('../data/entities.js').Change} Change */
@@ -80,6 +80,12 @@ async function parse(receipts) {
   return receipts.map((receipt, i) => ({ ...JSON.parse(receipt.payload), ...relatedOf(receipt), problem: problems[i] }))
 }
 
+/** Returns a transaction, if the history still has it. @param {number} revision @returns {Promise<Transaction | undefined>} */
+export async function readTransaction(revision) {
+  const receipt = await api.get(`receipts/${revision}`).catch(expired)
+  return receipt ? (await parse([receipt]))[0] : undefined
+}
+
 /** Parses receipts and completes each with its renames and its reservation. @param {import('../data/verify.js').Receipt[]} receipts */
 export async function transactionsOf(receipts) {
   const transactions = await parse(receipts)
@@ -94,7 +100,7 @@ export async function transactionsOf(receipts) {
       t.state = reservation?.state
       t.status = reservation && statusOf(reservation)
     }
-    const reserve = byRevision.get(number) ?? await api.get(`receipts/${number}`).then(async (r) => (await parse([r]))[0], expired)
+    const reserve = byRevision.get(number) ?? await readTransaction(number)
     if (!reserve) return
     t.request = { ...reserve.request, ...t.request }
     t.problem ||= reserve.problem
@@ -117,9 +123,7 @@ export async function readRelated(revision) {
  */
 export async function readRevert(revision) {
   const { revertedIn } = await readRelated(revision).catch(expired) ?? {}
-  if (!revertedIn) return undefined
-  const [revert] = await parse([await api.get(`receipts/${revertedIn}`)])
-  return revert
+  return revertedIn ? readTransaction(revertedIn) : undefined
 }
 
 /**
@@ -139,9 +143,25 @@ export async function readNamed(revision, t) {
 export const pageSize = 100
 
 /**
- * @typedef {{first: number, last: number}} Jump the revisions that a restore or a rollback has
- *   skipped
+ * @typedef {{first: number, last: number, since?: number, until?: number}} Jump the revisions that
+ *   a restore or a rollback has skipped, and the time that it has lost
  */
+
+/** Says that an answer may be incomplete. @param {Jump} jump */
+export const jumpNotice = ({ first, since, until }) => el('p', { class: 'notice warn' },
+  el('strong', {}, `The cluster was restored or rolled back after revision ${first - 1}.`),
+  ` Changes from ${since ? `${utc(since)} to` : 'before'} ${until ? utc(until) : 'that'} may be missing.`)
+
+/**
+ * Returns the jumps that touch the period between two points, in either order.
+ * @param {string} [since] @param {string} [until] defaults to now @returns {Promise<Jump[]>}
+ */
+export async function readJumps(since, until) {
+  const read = (/** @type {string | undefined} */ start) => api.get('history', { since: start, until, limit: 1 })
+  // A period can begin before the history, and then all of that counts.
+  const page = await read(since).catch(expired) ?? await read(undefined).catch(expired)
+  return page?.jumps ?? []
+}
 
 /**
  * @typedef {object} HistoryPage

@@ -4,10 +4,11 @@ import { api, queryString } from '../data/api.js'
 import { wholeValueHint } from '../data/search.js'
 import { store } from '../data/store.js'
 import { el, href, patch } from './dom.js'
+import { stateTag } from './releases.js'
 
 /**
  * @typedef {{registryId: string, id: string, displayName: string, currentVersion: string,
- *   version?: string}} Match
+ *   version?: string, state?: string}} Match
  */
 /** @typedef {{matches: Match[], note: string, next?: string}} Found */
 
@@ -26,10 +27,10 @@ async function search(text, earlier = { matches: [], note: '' }) {
 }
 
 /** Links to an entity, or to the version that the search has named. @param {Match} match */
-function matchLink({ registryId: registry, id, displayName, currentVersion, version }) {
+function matchLink({ registryId: registry, id, displayName, currentVersion, version, state }) {
   return el('a', { href: href(version ? 'version' : 'entity', { registry, entity: id, version }) },
     el('bdi', {}, displayName),
-    el('span', { class: 'version' }, version ?? currentVersion),
+    el('span', { class: 'version' }, version ?? currentVersion, state && [' ', stateTag({ state })]),
     el('small', {}, id !== displayName && `${id} `, `in the registry ${registry}`))
 }
 

@@ -81,7 +81,7 @@ export class Bump extends View {
   }
 
   async load() {
-    const [entity] = this.#matches()
+    const [entity] = store.find(this.query.entity ?? '')
     if (!entity) return undefined
     const reads = Promise.all([
       hasLines(entity) ? readLines(entity, this.query.from) : [], ownerOf(entity.id), releaseAt(`${entity.id}@${entity.currentVersion}`)])
@@ -92,16 +92,8 @@ export class Bump extends View {
     return { id: entity.id, isProduct: hasContents(current), lines, owner }
   }
 
-  /** Returns the entity with the typed id, or else those with that name. */
-  #matches() {
-    const text = this.query.entity ?? ''
-    const entity = store.entities.get(text)
-    if (entity) return [entity]
-    return store.complete && text ? store.index.list.filter((e) => e.displayName.toLowerCase() === text.toLowerCase()) : []
-  }
-
   render() {
-    const matches = this.#matches()
+    const matches = store.find(this.query.entity ?? '')
     const entity = matches.length === 1 ? matches[0] : undefined
     const scopes = [...scopesOf(entity), 'exact']
     const scope = scopes.find((name) => name === this.query.scope) ?? scopes[0]

@@ -34,6 +34,8 @@ export default class Edit extends View {
   #notDeleted = false
   /** Whether a write is under way. Its outcome belongs to the open draft, which must then stay. */
   #isWriting = false
+  /** Why a save has failed after the user had left. @type {Error | undefined} */
+  #unseenError
 
   constructor() {
     super()
@@ -68,6 +70,7 @@ export default class Edit extends View {
       this.#fields.fill(draft)
       this.#restored.hidden = !draft.hasChanges
       this.#clearErrors()
+      if (this.#unseenError) this.#showUnseen(draft, this.#unseenError)
     }
     patch(this.#problem, this.#errors.map((text) => el('p', { class: 'bad' }, text)), this.#conflictNotice(draft))
     // The notice of a restored draft must be seen before the next save. The router moves the focus after this.
@@ -95,10 +98,22 @@ export default class Edit extends View {
       await whileSaving(this.#fields, save, () => draft.save())
       if (this.isCurrent) leaveFor(draft.fields.id)
     } catch (error) {
+      if (!this.isConnected) this.#unseenError = /** @type {Error} */ (error)
       await this.#report(draft, /** @type {Error} */ (error))
     } finally {
       this.#isWriting = false
     }
+    this.#focusProblem()
+  }
+
+  /** @param {Draft} draft @param {Error} error */
+  async #showUnseen(draft, error) {
+    this.#unseenError = undefined
+    await this.#report(draft, error)
+    this.#focusProblem()
+  }
+
+  #focusProblem() {
     this.render()
     if (!this.#fields.focusError()) this.#problem.focus()
   }
@@ -193,11 +208,12 @@ function leaveFor(entity) {
 /** Lists what somebody else has done to each part, and what saving would do to that. @param {Draft} draft */
 function theirChanges({ base, fields, theirChanges: paths, hasChanges, version, mayBeAnother }) {
   const theirs = partsOf(base)
+  const mine = partsOf(fields)
   const edited = new Set(differences(base, fields))
   return el('ul', {}, mayBeAnother && el('li', {}, `It now exists at version ${version}, and this form edits it.`), paths.map((path) => {
     if (path === 'id') return el('li', {}, 'It was renamed to ', el('a', { class: 'link', href: href('entity', { entity: base.id }) }, base.id), '. This form now edits that.')
     const name = el('strong', {}, partName(path))
     if (!edited.has(path)) return el('li', {}, name, ' has changed.', hasChanges && ' Saving keeps that change.')
-    return el('li', {}, name, ' is now ', partValue(path, theirs.get(path)), '. Saving replaces that with yours.')
+    return el('li', {}, name, ' is now ', partValue(path, theirs.get(path)), mine.has(path) ? '. Saving replaces that with yours.' : '. Saving removes it.')
   }))
 }

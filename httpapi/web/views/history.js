@@ -6,10 +6,12 @@ import { readByRef, readSteps } from '../data/feed.js'
 import { endOf, isDate, startOf } from '../data/points.js'
 import { allIds } from '../data/renames.js'
 import { store } from '../data/store.js'
-import { becauseOf, renamedFrom, versionsOf } from '../parts/changes.js'
+import { becauseOf, renamedFrom, skippedRemark, versionsOf } from '../parts/changes.js'
 import { editsOf } from '../parts/definition.js'
 import { el, field, href, patch, refLink, tag, utc } from '../parts/dom.js'
-import { extendHistory, isFailure, pageSize, proof, readHistory, reservationOf, revertedTag, titleOf, valuesOf } from '../parts/receipts.js'
+import {
+  extendHistory, isFailure, jumpNotice, pageSize, proof, readHistory, readJumps, reservationOf, revertedTag, titleOf, valuesOf,
+} from '../parts/receipts.js'
 import { blame } from '../parts/refusals.js'
 import { releaseTable, summaryOf, versionHref } from '../parts/releases.js'
 import { commitLink } from '../parts/source.js'
@@ -111,16 +113,10 @@ export function historyRows({ transactions, jumps = [] }, described, steps, ids)
   })
   const rows = [
     ...shown.map((t) => ({ at: t.revision, row: row(t, described.filter((r) => r.revision === t.revision), stepsAt.get(t.revision) ?? [], ids) })),
-    ...jumps.map((jump) => ({ at: jump.first, row: el('li', { id: `jump-${jump.first}`, class: 'jump' }, el('p', { class: 'notice warn' }, jumpText(jump))) })),
+    ...jumps.map((jump) => ({ at: jump.first, row: el('li', { id: `jump-${jump.first}`, class: 'jump' }, jumpNotice(jump)) })),
   ]
   return rows.sort((a, b) => b.at - a.at).map((entry) => entry.row)
 }
-
-/** @param {Jump} jump */
-export const jumpText = ({ first, last }) => [
-  el('strong', {}, `The cluster was restored or rolled back after revision ${first - 1}.`),
-  ` Revisions ${first} to ${last} are lost or unused, so changes from that time may be missing.`,
-]
 
 /**
  * @param {Transaction} t @param {Release[]} described those of its versions that have details
@@ -153,12 +149,18 @@ function row(t, described, steps, ids) {
           c.details ? el('a', { class: 'version', href: versionHref(c.details) }, c.newVersion)
             : el('span', { class: 'version' }, c.newVersion ?? 'deleted')),
         el('div', { class: 'why' }, tag(c.breaking && 'breaking', 'bad'), tag(c.prerelease && 'pre-release', 'warn'), tag(c.note !== 'recorded' && c.note), ' ',
-          c.details?.notes ? summaryOf(c.details) : c.cause && becauseOf(store.name(c.cause)), c.formerId && renamedFrom(c.formerId)))),
+          remarkOn(c), c.formerId && renamedFrom(c.formerId)))),
       edits.slice(0, maxEdits).map((line) => el('small', { class: 'edit' }, line)),
       edits.length > maxEdits && el('a', { class: 'quiet', href: link }, `and ${edits.length - maxEdits} more`),
       all.length > shown.length && el('a', { class: 'quiet', href: link }, `and ${all.length - shown.length} more`)),
     el('div', { class: 'proof' }, el('a', { class: 'link', href: link }, `revision ${t.revision}`),
       t.request.reservation && el('small', {}, `reserved in ${t.request.reservation}`), proof(t)))
+}
+
+/** Says why a version has moved, or why a revert has left it. @param {import('../parts/changes.js').Row & {details?: Release}} c */
+function remarkOn({ isSkipped, details, cause }) {
+  if (isSkipped) return skippedRemark()
+  return details?.notes ? summaryOf(details) : cause && becauseOf(store.name(cause))
 }
 
 /**
@@ -189,12 +191,12 @@ async function searchByRef({ entityId, ref, since, until, page }) {
     releases.push(...read.releases.filter((r) => afterStart(r) && !afterEnd(r)))
     next = read.next
   } while (next && releases.length < pageSize)
-  return { releases, next }
+  return { releases, next, jumps: since || until ? await readJumps(since, until) : [] }
 }
 
 /**
  * @typedef {{ids?: string[], history?: import('../parts/receipts.js').HistoryPage, details?: Details, steps?: Release[],
- *   releases?: Release[], next?: string | number}} Data
+ *   releases?: Release[], jumps?: Jump[], next?: string | number}} Data
  */
 
 /** @extends {View<Data>} */
@@ -245,15 +247,16 @@ export class History extends View {
     if (!this.dirty()) return
     if (!this.data) return patch(this.#results)
     const { ids, history, details, steps = [], releases = [], next } = this.data
-    const { transactions = [], jumps = [] } = history ?? {}
+    const { transactions = [], jumps = this.data.jumps ?? [] } = history ?? {}
     const rows = historyRows({ transactions, jumps }, details?.releases ?? [], steps, ids)
     const onlySteps = transactions.length > 0 && 'This page contains only intermediate release steps, such as uploads.'
+    const noChanges = jumps.length > 0 ? 'No changes are known in this period.' : 'No changes in this period.'
     patch(this.#results,
       rows.length > 0 && rows.length < transactions.length + jumps.length && el('p', { class: 'count quiet' },
         'Each release has one row, which also stands for its other steps, such as its reservation and its uploads.'),
       el('ol', { class: 'history' }, rows),
       releases.length > 0 && releaseTable(releases),
-      rows.length + releases.length === 0 && el('p', { class: 'empty' }, ref ? 'No matching version has this ref.' : onlySteps || 'No changes in this period.'),
+      rows.length + releases.length === jumps.length && el('p', { class: 'empty' }, ref ? 'No matching version has this ref.' : onlySteps || noChanges),
       this.pager(next, { first: 'First page', more: ref ? 'More' : 'Older' }))
   }
 }

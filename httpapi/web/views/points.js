@@ -12,13 +12,14 @@ import { byCause, changeList } from '../parts/changes.js'
 import { el, entities, entityLink, field, href, patch } from '../parts/dom.js'
 import { List, versionCell } from '../parts/list.js'
 import { pinSummary, pinTable } from '../parts/pin-changes.js'
-import { pageSize, readHistory } from '../parts/receipts.js'
+import { jumpNotice, pageSize, readHistory, readJumps } from '../parts/receipts.js'
 import { blame } from '../parts/refusals.js'
 import { pinLink } from '../parts/releases.js'
 import { View } from '../parts/view.js'
-import { historyRows, jumpText, readDetails } from './history.js'
+import { historyRows, readDetails } from './history.js'
 
-/** @typedef {{revision: number, versions: {entityId: string, version: string}[]}} State */
+/** @typedef {import('../parts/receipts.js').Jump} Jump */
+/** @typedef {{revision: number, versions: {entityId: string, version: string}[], jumps?: Jump[]}} State */
 /** @typedef {import('../parts/releases.js').Release} Release */
 
 const pointHint = 'id@1.2.3, date or revision'
@@ -121,7 +122,7 @@ export class Snapshot extends View {
     const versions = this.#find(q)
     patch(this.#summary, data && [emptyNote(point, data.revision) || [`${entities(versions.length)} at `, revisionLink(data.revision)],
       el('small', {}, dateNote(point) || caveat(data.release, data)), el('small', {}, versions.length === 0 && wholeValueHint(q))])
-    patch(this.#notice, data?.release && contentsNotice([data.release]))
+    patch(this.#notice, data?.jumps?.map(jumpNotice), data?.release && contentsNotice([data.release]))
     this.#list.show(versions)
   }
 }
@@ -137,7 +138,7 @@ function difference(from, to) {
 /**
  * @typedef {{from: number, to: number, changes: import('../data/renames.js').Difference[], period: {since: number, until: number},
  *   transactions: import('../parts/receipts.js').Transaction[], described: import('../data/feed.js').Release[], steps: import('../data/feed.js').Release[],
- *   jumps: import('../parts/receipts.js').Jump[], caveats: ReturnType<typeof caveat>[]}} Comparison
+ *   jumps: Jump[], caveats: ReturnType<typeof caveat>[]}} Comparison
  * @typedef {{versions?: import('../data/products.js').VersionComparison, points?: Comparison, releases: Release[]}} Data
  *   points is absent if contents were compared, or if it would not be about the two versions.
  *   releases are the versions that the two sides name.
@@ -180,19 +181,11 @@ export class Compare extends View {
   async #compareStates(from, to) {
     const period = { since: Math.min(from.revision, to.revision), until: Math.max(from.revision, to.revision) }
     const { transactions } = period.since < period.until ? await readHistory(period) : { transactions: [] }
-    const [{ releases: described }, steps, jumps] = await Promise.all([readDetails(transactions), readSteps(transactions), this.#readJumps(period)])
+    const [{ releases: described }, steps, jumps] = await Promise.all([
+      readDetails(transactions), readSteps(transactions), readJumps(endOf(this.query.from), endOf(this.query.to))])
     await store.whenComplete()
     const changes = await joinRenames(difference(from, to), store.entities)
     return { from: from.revision, to: to.revision, changes, period, transactions, described, steps, jumps }
-  }
-
-  /**
-   * Returns the jumps of a whole period, whose transactions may not fit on a page.
-   * @param {Comparison['period']} period @returns {Promise<Comparison['jumps']>}
-   */
-  async #readJumps({ since, until }) {
-    const { jumps = [] } = await api.get('history', { since, until: this.query.to && String(until), limit: 1 })
-    return jumps
   }
 
   render() {
@@ -202,9 +195,8 @@ export class Compare extends View {
       data && this.#summarize(data),
       versions?.lacking && !data && el('small', {}, 'The rest of the registry is not compared, because the history has no point at which each of these versions became current.'))
     if (!this.dirty()) return
-    patch(this.#versions, versions && [el('p', { class: 'count' }, pinSummary(versions)), pinTable(versions)])
-    patch(this.#notice, releases.map(unreleasedNotice), data && contentsNotice(releases),
-      data?.jumps.map((jump) => el('p', { class: 'notice warn' }, jumpText(jump))))
+    patch(this.#versions, (data ?? versions)?.jumps?.map(jumpNotice), versions && [el('p', { class: 'count' }, pinSummary(versions)), pinTable(versions)])
+    patch(this.#notice, releases.map(unreleasedNotice), data && contentsNotice(releases))
     const rows = data?.changes.map((c) => ({ ...c, displayName: store.name(c.entityId), note: c.oldEntityId && `${c.oldVersion} as ${c.oldEntityId}` }))
     this.#list.show(byCause(rows ?? []))
     patch(this.#history, data && data.transactions.length > 0 && [

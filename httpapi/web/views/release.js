@@ -7,7 +7,7 @@ import { Conflict, Writer } from '../data/writer.js'
 import { copyButtons } from '../parts/command.js'
 import { ask, conflictNotice } from '../parts/confirm.js'
 import { columns, el, entities, entityLink, externalLink, fact, href, isWebAddress, patch, refLink, tag, utc, when } from '../parts/dom.js'
-import { dependsOnLeases, failureText, packagesOf, statusOf, statusTag } from '../parts/progress.js'
+import { dependsOnLeases, failureText, jobNote, jobRuns, packagesOf, statusOf, statusTag } from '../parts/progress.js'
 import { readNamed } from '../parts/receipts.js'
 import { commitLink, repositoryLink } from '../parts/source.js'
 import { View } from '../parts/view.js'
@@ -65,14 +65,16 @@ export class ReleaseView extends View {
     const allowed = store.mayBump(r.named)
     const open = r.state === 'open'
     const mayAbandon = allowed && (open || statusOf(r) === 'failed')
-    const abandoned = statusOf(r) === 'abandoned' || r.jobStatus === 'overtaken'
+    const abandoned = !jobRuns(r) && (statusOf(r) === 'abandoned' || r.jobStatus === 'overtaken')
     const mayFree = allowed && abandoned && !r.release?.uploads?.length
     return [
       isWebAddress(url) && Object.assign(externalLink(url, 'Open the job'), { className: 'button main' }),
       allowed && (mayAbandon || abandoned) && !r.release && el('button', { type: 'button', onclick: () => this.#confirm(r, 'Commit') }, 'Commit'),
       mayFree && el('button', { type: 'button', onclick: () => this.#confirm(r, 'Free') }, 'Free its versions'),
       mayAbandon && el('button', { type: 'button', onclick: () => this.#confirm(r, 'Abandon') }, 'Abandon'),
-      mayAbandon && el('small', {}, 'Abandon it if nobody will finish it. That takes it off the list, but does not undo any uploads.'),
+      mayAbandon && el('small', {}, jobRuns(r)
+        ? 'Abandoning it does not undo any uploads.'
+        : 'Abandon it if nobody will finish it. That takes it off the list, but does not undo any uploads.'),
     ]
   }
 
@@ -82,8 +84,6 @@ export class ReleaseView extends View {
     const command = commits ? 'commit' : 'abandon'
     const [first] = r.reserved
     const mayReuse = !commits && !r.release?.uploads?.length
-    // The cluster knows of a job only through its lease, and "tesd reserve" takes none.
-    const checked = r.release || r.jobStatus === 'running' ? 'nothing was published' : 'no job is running and nothing was published'
     const route = `reservations/${r.reservation}/${command}`
     const path = api.path(route)
     const flags = (/** @type {boolean} */ reuse) => (reuse ? { reuse } : {})
@@ -96,9 +96,9 @@ export class ReleaseView extends View {
       verb,
       subject: [el('bdi', {}, first.displayName), ` ${first.newVersion}`],
       effect: (reuse) => [
-        commits ? 'Commit once the release is published. Entities that already have a higher version keep it.' : abandonEffect(r, reuse),
+        commits ? commitEffect(r) : abandonEffect(r, reuse),
         r.reserved.length > 1 && ` The reservation covers ${entities(r.reserved.length)}.`],
-      checkbox: mayReuse ? { label: `I have checked that ${checked}: allow the versions to be reused`, required: verb === 'Free' } : undefined,
+      checkbox: mayReuse ? { label: reuseLabel(r), required: verb === 'Free', disabled: jobRuns(r) } : undefined,
       buttons: (reuse) => copyButtons({ route, body: flags(reuse), args: [command, String(r.reservation)], flags: flags(reuse) }, identity),
       writer,
       act: (reuse) => writer.sendIfUnchanged(basis, 'POST', path, flags(reuse), identity),
@@ -143,10 +143,25 @@ function changeText(shown, latest) {
   return `This ${latest.release ? 'release' : 'reservation'} has changed in the meantime${news}.`
 }
 
+/** @param {Reservation} r */
+function reuseLabel(r) {
+  if (jobRuns(r)) return 'Its versions cannot be reused while its job is running'
+  // The cluster knows of a job only through its lease, and "tesd reserve" takes none.
+  return `I have checked that ${r.release ? '' : 'no job is running and '}nothing was published: allow the versions to be reused`
+}
+
+/** Says what committing does. @param {Reservation} r */
+const commitEffect = (r) => [
+  jobRuns(r)
+    ? [el('strong', {}, 'Its job is still running.'), ' The versions become current at once. If the job then fails, they stay so until you revert them.']
+    : 'Commit once the release is published.',
+  ' Entities that already have a higher version keep it.']
+
 /** Says what abandoning does. @param {Reservation} r @param {boolean} reuse */
 function abandonEffect(r, reuse) {
   const freeing = 'Another release can then get its versions. Check the package index first: a job can upload a package without reporting it.'
   if (['abandoned', 'overtaken'].includes(statusOf(r))) return freeing
+  if (jobRuns(r)) return [el('strong', {}, 'Its job is still running.'), ' Abandoning does not stop it, and it can still publish and commit these versions.']
   const versions = reuse ? freeing : 'Its versions stay allocated, and it can still be finished.'
   return `This takes it off the list of running and failed releases. ${versions}`
 }
@@ -178,6 +193,8 @@ function verdict(r) {
   const freed = r.release?.uploads?.length
     ? 'Its uploaded versions stay allocated. Any others can be allocated again.'
     : 'No upload was reported, and its versions can be allocated again.'
+  if (r.jobGone) return say(jobNote(r), 'Check the package index. Commit it if its versions were published. Otherwise run the job again, or abandon it.')
+  if (jobNote(r)) return say(jobNote(r), 'Nothing, or stop the job. It can still finish, and nobody else can free its versions until it has ended.')
   switch (statusOf(r)) {
     case 'failed':
       if (!r.release) return say(failureText(r), `${findTheCause} With the same idempotency key, it keeps these versions.`)

@@ -3,7 +3,7 @@
 import { api, queryString } from '../data/api.js'
 import { all } from '../parts/choice.js'
 import { el, href, patch, when } from '../parts/dom.js'
-import { dependsOnLeases, failureText, packagesOf, statusOf, statusTag } from '../parts/progress.js'
+import { dependsOnLeases, failureText, jobNote, packagesOf, statusOf, statusTag } from '../parts/progress.js'
 import { View } from '../parts/view.js'
 
 /** @typedef {import('../parts/progress.js').Reservation & {registryId: string}} Reservation */
@@ -45,7 +45,7 @@ function card(r) {
       el('p', {}, names, packages.length > maxNames && ` and ${packages.length - maxNames} more`),
       r.release && el('div', { class: 'progress' }, el('progress', { max: packages.length, value: uploaded, 'aria-label': 'Reported uploads' }),
         el('small', {}, `${uploaded} of ${packages.length} uploads reported`)),
-      el('small', {}, status === 'failed' ? failureText(r) : [`Started by ${r.actor}. `, el('bdi', {}, r.reason)])))
+      el('small', {}, status === 'failed' ? failureText(r) : jobNote(r) ?? [`Started by ${r.actor}. `, el('bdi', {}, r.reason)])))
 }
 
 /** @extends {View<Reservation[]>} */

@@ -3,12 +3,12 @@
 import { api } from '../data/api.js'
 import { causesFirst, isBreaking } from '../data/causes.js'
 import { store } from '../data/store.js'
-import { byCause, changeList, parts, versionsOf } from '../parts/changes.js'
+import { byCause, changeList, parts, skippedRemark, versionsOf } from '../parts/changes.js'
 import { editsOf } from '../parts/definition.js'
 import { el, field, href, patch, tag, utc, when } from '../parts/dom.js'
 import { Preview } from '../parts/preview.js'
 import { statusTone } from '../parts/progress.js'
-import { proof, readNamed, readRelated, relatedOf, reservationOf, revertedTag, titleOf, transactionsOf, valuesOf } from '../parts/receipts.js'
+import { proof, readNamed, readRelated, readTransaction, relatedOf, reservationOf, revertedTag, titleOf, transactionsOf, valuesOf } from '../parts/receipts.js'
 import { pinLink } from '../parts/releases.js'
 import { commitLink } from '../parts/source.js'
 import { View } from '../parts/view.js'
@@ -34,7 +34,8 @@ const described = (t) => (t.request.versions ?? []).map((/** @type {{entityId: s
   el('a', { class: 'link', href: href('version', { entity: entityId, version }) }, `${entityId} ${version}`))
 
 /**
- * @typedef {{t: Transaction, entities: string[], amended: number, details?: import('./history.js').Details}} Data
+ * @typedef {{t: Transaction, entities: string[], amended: number, details?: import('./history.js').Details,
+ *   target?: Transaction}} Data target is what t has reverted, if t may have skipped a part of it.
  *   entities are those for which a revert needs permission. amended is store.amended when t was last brought up to date.
  */
 
@@ -47,6 +48,13 @@ function rowsOf({ t, details }) {
     const row = byId.get(release.entityId)
     return row ? { ...row, note: row.note ?? (isBreaking(release) ? 'breaking' : undefined) } : []
   }))
+}
+
+/** Returns the versions of a transaction that its revert has left. @param {Transaction} revert @param {Transaction} [target] */
+function skipped(revert, target) {
+  const latestId = (/** @type {{entityId: string}} */ { entityId }) => store.latestId(entityId) ?? entityId
+  const reverted = new Set(revert.changes.map(latestId))
+  return (target?.changes ?? []).filter((c) => !reverted.has(latestId(c))).map((c) => ({ entityId: c.entityId, version: c.newVersion ?? '' }))
 }
 
 /** @extends {View<Data>} */
@@ -77,11 +85,12 @@ export class TransactionView extends View {
     const t = await this.#read()
     const known = this.data?.t.revision === t.revision ? this.data : undefined
     const isRevertible = revertibleKinds.includes(t.kind)
-    const [related, entities, details] = await Promise.all([
+    const [related, entities, details, target] = await Promise.all([
       (isRevertible || t.kind === 'put') && known?.amended !== amended ? readRelated(t.revision) : known?.t,
       known?.entities ?? (isRevertible ? readNamed(t.revision, t) : []),
-      isRevertible ? readDetails([t], undefined, known?.details).catch(() => undefined) : undefined])
-    return { t: { ...t, ...relatedOf(related ?? {}) }, entities, amended, details }
+      isRevertible ? readDetails([t], undefined, known?.details).catch(() => undefined) : undefined,
+      known?.target ?? (t.request.rest ? readTransaction(t.request.revision) : undefined)])
+    return { t: { ...t, ...relatedOf(related ?? {}) }, entities, amended, details, target }
   }
 
   /** Reads the transaction, unless it is known. A receipt never changes, but the state of its reservation can. */
@@ -152,6 +161,7 @@ export class TransactionView extends View {
       fact('Time', [[utc(t.timestamp), ', ', when(t.timestamp)]]),
       fact('Reserved in', link(t.request.reservation)),
       fact('Reverts', link(t.request.revision)),
+      fact('Skipped', skipped(t, this.data?.target).map((c) => [pinLink(c), ' ', skippedRemark()])),
       fact('Reverted in', link(t.revertedIn)),
       fact('Receipt', [el('small', {}, t.transactionId), proof(t)]),
     ]

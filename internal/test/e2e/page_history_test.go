@@ -139,7 +139,7 @@ func (s site) leadsARecordWithItsChange() {
 }
 
 // explainsAPartialRevert checks that a revert which has skipped an entity does not claim its
-// version, and that a withdrawn version leads to its revert.
+// version, that a withdrawn version leads to its revert, and that this leads to its own.
 func (s site) explainsAPartialRevert() {
 	s.tesd("bump", "minor", "@harbor/ui")                    // revision 2 also moves charts
 	s.tesd("bump", "patch", "charts")                        // 3
@@ -149,6 +149,7 @@ func (s site) explainsAPartialRevert() {
 
 	s.visit(p, "transaction?revision=2")
 	p.want("td.new small", "withdrawn", "not reverted")
+	p.wantPart("tbody tr:last-child th", "it had changed before the revert")
 	p.wantPart("dl", "Reverted in revision 4")
 
 	s.visit(p, "entity?entity=@harbor/ui")
@@ -157,4 +158,13 @@ func (s site) explainsAPartialRevert() {
 	p.want("tes-version :is(.title .tag, .notice)", "withdrawn", "This version was withdrawn in revision 4 by anonymous: bad build")
 	p.click(".notice", "revision 4")
 	p.want("main h2", "Revert · revision 4")
+	p.wantPart("dl", "Skipped charts 1.1.0")
+	p.checkOnPhoneAndDesktop()
+
+	p.search("@harbor/ui@1.1.0")
+	p.want("#matches .tag", "withdrawn")
+
+	s.tesd("revert", "4") // 5
+	s.tesd("revert", "5") // 6
+	p.wantPart("dl", "Reverted in revision 5")
 }

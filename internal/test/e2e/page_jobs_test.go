@@ -2,6 +2,7 @@ package e2e_test
 
 import (
 	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/tesd/tesd/client"
@@ -53,9 +54,36 @@ func (s site) freesNoVersionOfAJob() {
 	p.click("dialog[open]", "Abandon")
 	p.wantPart(".notice", "its state is now “running”. Nothing was applied.")
 
+	p.click("main", "Commit")
+	p.wantPart("dialog[open]", "Its job is still running. The versions become current at once.")
+	p.click("dialog[open]", "Cancel")
+
 	p.click("main", "Abandon")
-	p.click("dialog[open]", "I have checked")
+	p.want("dialog[open] label:has(:disabled)", "Its versions cannot be reused while its job is running")
+	p.checkOnPhoneAndDesktop()
 	p.click("dialog[open]", "Abandon")
-	p.until(`text("dialog[open] .bad")`)
-	p.want(".title .tag", "running")
+	p.want(".title .tag, .happened", "abandoned", "It was abandoned, but its job is still running.")
+	p.wantNone(".verdict button")
+	s.visit(p, "releases")
+	p.wantPart(".cards", "It was abandoned, but its job is still running.")
+}
+
+// showsThatAJobHasGone checks that the reservation of a killed job does not look like one that never
+// had a job.
+func (s site) showsThatAJobHasGone() {
+	reserved, err := s.api.Reserve(s.t.Context(), client.BumpRequest{EntityID: "cli", Scope: client.Major})
+	s.must(reserved, err)
+	p := s.open(fmt.Sprint("release?reservation=", reserved.Reservation), nil)
+	p.want(".title .tag", "reserved")
+
+	// This job never renews its lease.
+	join := fmt.Sprintf("%s/registries/%s/version/reservations/%d/join", s.cluster.Nodes[0].URL, reserved.RegistryID, reserved.Reservation)
+	resp, err := s.cluster.HTTP().Post(join, "application/json", strings.NewReader(`{"run": "killed", "leaseMillis": 1000}`))
+	s.must(resp, err)
+	resp.Body.Close()
+
+	p.want(".title .tag", "interrupted")
+	p.wantPart(".happened", "Its job has gone without a result.")
+	p.want(".verdict button", "Commit", "Abandon")
+	p.checkOnPhoneAndDesktop()
 }

@@ -42,7 +42,7 @@ func (s site) mergesLists() {
 	p.eval("history.back()")
 	wantNotice()
 	p.fill("#field-parentVersionId", "nobody")
-	p.wantPart("#parentVersionId-error", "does not exist")
+	p.wantPart("#parentVersionId-error", "No entity has the name or id")
 	wantNotice()
 	p.checkOnPhoneAndDesktop()
 
@@ -218,4 +218,17 @@ func (s site) continuesALostCreation() {
 	if got := s.entity("ours").DisplayName; got != "Mine" {
 		s.t.Errorf("the name is %q, want that of the second attempt", got)
 	}
+}
+
+// saysThatSavingRemoves checks what the form says about a label that the user has removed, and that
+// somebody else has changed since.
+func (s site) saysThatSavingRemoves() {
+	s.tesd("label", "cli", "owner=tools")
+	p := s.open("edit?entity=cli", nil)
+	p.click("tes-label-rows", "Remove")
+	s.tesd("label", "cli", "owner=web")
+
+	p.click("main", "Save")
+
+	p.want(".problem li", "Label owner is now web. Saving removes it.")
 }

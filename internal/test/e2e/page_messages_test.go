@@ -29,11 +29,12 @@ func (s site) namesFieldsOfAnEntity() {
 	const secondDependency = ".dependencies li:last-child input"
 	for _, test := range []struct{ control, wrong, right, want string }{
 		{control: secondDependency, wrong: "cli", want: `Depends on: "cli" is listed twice.`},
-		{control: secondDependency, wrong: "a b", want: `Depends on: No entity has the id "a b".`},
-		{control: secondDependency, wrong: "nobody", want: `Depends on: No entity has the id "nobody".`},
+		{control: secondDependency, wrong: "a b", want: `Depends on: No entity has the name or id "a b".`},
+		{control: secondDependency, wrong: "nobody", want: `Depends on: No entity has the name or id "nobody".`},
 		{control: secondDependency, wrong: "platform", want: `Depends on: "platform" is this entity itself.`},
 		{control: secondDependency, wrong: "old", want: `Depends on: "old" is a former id; it is now "new".`},
 		{control: "#field-parentVersionId", wrong: "old", want: `Parent: "old" is a former id; it is now "new".`},
+		{control: "#field-parentVersionId", wrong: "No Such", want: `Parent: No entity has the name or id "No Such".`},
 		{control: "#field-parentVersionId", wrong: "charts", want: "Parent: It is its own ancestor"},
 		{control: "#field-scheme", wrong: "counter", want: "Scheme: The new scheme must be able to read"},
 		{control: "#field-group", wrong: "builds", want: "Choose another group."},
@@ -53,7 +54,7 @@ func (s site) namesFieldsOfAnEntity() {
 	p.fill(secondDependency, "two")
 	p.until(`$$("[aria-invalid]").length === 2`)
 	p.write(firstDependency, "cli")
-	p.want(".field > .bad", `Depends on: No entity has the id "two".`)
+	p.want(".field > .bad", `Depends on: No entity has the name or id "two".`)
 
 	s.tesd("rename", "cli", "tool")
 	s.visit(p, "edit")
@@ -221,4 +222,19 @@ func (s site) explainsInputInItsOwnWords() {
 	p.eval(`location.hash = "#/registry?registry=my shop"`)
 	p.wantPart("main .empty", `registry id "my shop" is not letters`)
 	p.until(`text("#trouble").includes("my shop") && !text("#trouble").includes("Retrying")`)
+}
+
+// linksByName checks that a parent and a dependency can be given by their names, as in the form for bumps.
+func (s site) linksByName() {
+	s.apply(client.Entity{ID: "shop", DisplayName: "Web Shop"}, client.Entity{ID: "pay", DisplayName: "Pay Desk"})
+	p := s.open("edit?entity=cli", nil)
+	p.click("main", "Add a dependency")
+	p.press("Pay Desk")
+
+	p.fill("#field-parentVersionId", "web shop")
+
+	p.until(`$("tes-entity")`)
+	if got := s.entity("cli"); got.ParentVersionID != "shop" || got.DependsOn[len(got.DependsOn)-1].ID != "pay" {
+		s.t.Errorf("got the parent %q and the dependencies %v, want shop and pay", got.ParentVersionID, got.DependsOn)
+	}
 }

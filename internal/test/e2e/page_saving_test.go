@@ -72,7 +72,8 @@ func (s site) reportsASlowSave() {
 	p.checkOnPhoneAndDesktop()
 	p.click("#outcomes", "Return to it")
 	p.until(`$$("#field-parentVersionId")[0]?.value === "nobody"`)
-	p.until(`document.activeElement === $("main")`)
+	p.wantPart("#parentVersionId-error", `No entity has the name or id "nobody".`)
+	p.until(`document.activeElement === $("#field-parentVersionId")`)
 
 	p.fill("#field-parentVersionId", "platform")
 	leaveWhileSaving("tes-edit")
