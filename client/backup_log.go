@@ -84,7 +84,7 @@ func (r *LogReader) Base(ctx context.Context, w io.Writer) error {
 // Next returns the entries after a position, and waits up to a second for one. If the position is the end of the caller's backup,
 // stored is the last CompleteUntil that it has saved, and otherwise 0. If [CodeRevisionCompacted] or [CodeClusterChanged] persists, the caller needs a new base.
 func (r *LogReader) Next(ctx context.Context, from LogPosition, stored int64) (*LogPage, error) {
-	call := call{path: "/cluster/log", once: true, query: url.Values{
+	call := call{path: "/cluster/log", once: true, polls: true, query: url.Values{
 		"cluster": {from.ClusterID},
 		"after":   {strconv.FormatUint(from.Index, 10)},
 		"digest":  {from.Digest},

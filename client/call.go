@@ -40,6 +40,7 @@ type call struct {
 	key         string // the idempotency key of a write to a registry
 	clusterWide bool   // a cluster-wide write, such as a membership change, which has no key; see change
 	once        bool   // asks each endpoint at most once
+	polls       bool   // the caller asks again at once, so even the last endpoint is left if it stalls
 
 	decode     func(body []byte) error    // reads the body of a success
 	stream     func(body io.Reader) error // streams the body instead, which rules out further attempts
@@ -386,7 +387,7 @@ func (c *Client) attempt(ctx context.Context, endpoint string, call *call, limit
 	var resp *http.Response
 	var failed *Error
 	switch {
-	case untried:
+	case untried || call.polls && len(c.endpoints) > 1:
 		resp, failed = c.openOrSkip(ctx, endpoint, call, abort)
 	case call.once: // this is the last attempt
 		resp, failed = c.open(ctx, endpoint, call)

@@ -16,6 +16,7 @@ import (
 const (
 	probeAfter = 150 * time.Millisecond // how long an attempt waits before the first probe
 	probeGrace = 100 * time.Millisecond // how long a probe may take before it counts as slow
+	probeAgain = 500 * time.Millisecond // how soon another endpoint that is down is asked again
 )
 
 // probe asks whether an endpoint is alive, and returns the header of the response. It is nil if the request fails.
@@ -52,13 +53,13 @@ func (c *Client) stalled(ctx context.Context, endpoint string) bool {
 	overtaken := make(chan struct{}, len(c.endpoints))
 	for _, other := range c.endpoints {
 		probes.Go(func() {
-			if other == endpoint || pause(ctx, probeGrace) != nil {
-				return
-			}
-			// The margin grows with the other's latency, in case this machine or its link is what is slow.
-			start := time.Now()
-			if c.isAlive(ctx, other) && pause(ctx, probeGrace+time.Since(start)) == nil {
-				overtaken <- struct{}{}
+			for wait := probeGrace; other != endpoint && pause(ctx, wait) == nil; wait = probeAgain {
+				// The margin grows with the other's latency, in case this machine or its link is what is slow.
+				start := time.Now()
+				if c.isAlive(ctx, other) && pause(ctx, probeGrace+time.Since(start)) == nil {
+					overtaken <- struct{}{}
+					return
+				}
 			}
 		})
 	}
