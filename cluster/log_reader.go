@@ -117,6 +117,9 @@ func (n *Node) logPage(from LogPosition) (LogPage, error) {
 	if err := n.checkContinues(from, view, start); err != nil {
 		return LogPage{}, err
 	}
+	if mark, isIssued := from.mark(); isIssued && (fsm.Rollback{FirstRevision: mark.FirstRevision}).IsKnown(view) && view.Lacks(mark) {
+		return LogPage{}, fmt.Errorf("%w: it was rolled back", ErrOtherHistory) // an intact node has since overwritten the log
+	}
 	page := LogPage{End: from}
 	var last *raft.Log
 	for i, size := from.Index+1, 0; i <= view.Index() && size < logPageBytes; i++ {

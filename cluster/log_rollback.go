@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"slices"
 
 	"github.com/tesd/tesd/fsm"
 )
@@ -19,7 +20,7 @@ import (
 //
 // A snapshot from before a restore may have all of its own log, and still lack the versions of the
 // restored cluster. So a position of that cluster counts too, if it comes from a backup that followed
-// this one earlier, and no backup has followed this one since the node started.
+// this one earlier, and no backup has followed this one since its nodes started.
 //
 // log_witness.go keeps jobs waiting until the backup has been heard.
 
@@ -28,8 +29,8 @@ import (
 const ForkedNote = "it lacks writes that the backup has"
 
 // CheckPosition freezes the cluster if the position of a continuous backup proves a rollback. followed,
-// if set, is the id of a cluster that the backup followed before the one of the position. After an error,
-// the question is still open.
+// if set, is the id of a cluster that the backup followed before the one of the position. The result
+// is nil if nothing is left to do, also for a position that no node has issued.
 func (n *Node) CheckPosition(ctx context.Context, from LogPosition, followed string) error {
 	view, err := n.Read(ctx, ReadOptions{Mode: Linearizable})
 	mark, isIssued := from.mark()
@@ -46,7 +47,7 @@ func (n *Node) CheckPosition(ctx context.Context, from LogPosition, followed str
 		isLost = errors.Is(err, ErrOtherHistory) || view.Lacks(mark)
 	case followed:
 		isRestored := mark.FirstRevision > 0
-		isLost = isRestored && view.LacksTransaction(mark) && n.witness.complete.Load() == 0
+		isLost = isRestored && view.LacksTransaction(mark) && n.hasMissedBackup(ctx)
 	}
 	rollback := fsm.Rollback{FirstRevision: mark.FirstRevision, Reason: RolledBackReason}
 	if !isLost || rollback.IsKnown(view) {
@@ -57,6 +58,12 @@ func (n *Node) CheckPosition(ctx context.Context, from LogPosition, followed str
 		return notReady("the cluster was rolled back, but cannot freeze its registries yet: %v", err)
 	}
 	return nil
+}
+
+// hasMissedBackup reports whether the cluster has a backup of which no member has heard since it started.
+func (n *Node) hasMissedBackup(ctx context.Context) bool {
+	hasHeard := func(m Member) bool { return m.Status != nil && m.Status.BackupComplete > 0 }
+	return n.bootstrap.currentIdentity().HasBackup && !slices.ContainsFunc(n.Members(ctx), hasHeard)
 }
 
 // isRefusal reports whether an error says that a node cannot continue the log from a position.

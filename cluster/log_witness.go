@@ -18,12 +18,13 @@ import (
 //
 //  1. It has checked the end of the backup, and frozen the cluster if that proves a rollback. The
 //     backup asks only one node, which passes the position on. Each node checks it for itself.
-//  2. It has the state of a leader that does not hold. So the restart of one node delays nothing.
+//  2. It has caught up with a leader that vouches for the cluster; see [Status.vouches]. So the restart
+//     of one node delays nothing.
 //  3. The cluster could have answered the backup for holdLimit. So a dead backup stops no releases.
 //
-// A new leader decides afresh, and holds unless a majority of the voters vouch for the cluster; see
-// [Status.vouches]. Its own past proves nothing. Suppose that n3 lags while n1 and n2 commit a bump, and
-// that those two are then rolled back. n3 has never stopped and may win the election, but lacks the bump.
+// A new leader decides afresh, and holds unless a majority of the voters vouch. Its own past proves
+// nothing. Suppose that n3 lags while n1 and n2 commit a bump, and that those two are then rolled back.
+// n3 has never stopped and may win the election, but lacks the bump.
 
 const (
 	holdTick  = 100 * time.Millisecond
@@ -35,12 +36,17 @@ const (
 
 var errHeld = fmt.Errorf("%w: it is waiting for the continuous backup to confirm that no write is lost", ErrNotReady)
 
-// A witness is what a node knows of the continuous backup. Its identity says whether there is one.
+// A witness is what a node knows of the continuous backup. Only [identity.HasBackup] outlasts a restart.
 type witness struct {
 	hold     atomic.Pointer[hold]      // nil unless the node holds writes
 	heard    atomic.Pointer[time.Time] // when the backup last asked, or else when the node started
 	complete atomic.Int64              // see [Status.BackupComplete]
 	forked   atomic.Int64              // see [Status.BackupForked]
+
+	// hasChecked says that the node has checked an end of the backup. It does so once even without a
+	// hold, because the leader's log is not its own state: nodes that were rolled back can apply entries
+	// of their own, before an intact node becomes the leader and overwrites those.
+	hasChecked atomic.Bool
 }
 
 // A hold is one period in which a node holds writes. Evidence can end only a hold that began before
@@ -74,8 +80,8 @@ func (w *witness) admit(batch []*proposal) []*proposal {
 	})
 }
 
-// vouches reports whether a node knows of the backup, and has no reason to wait for it. A node of
-// 0.14.0 sets only BackupComplete.
+// vouches reports whether a node knows of the backup and has stopped waiting for it, by any of the rules.
+// A node of 0.14.0 sets only BackupComplete.
 func (s *Status) vouches() bool { return !s.HoldsWrites && (s.HasBackup || s.BackupComplete > 0) }
 
 // LogStored tells all nodes where a continuous backup ends, and up to which time it is complete. forked
@@ -107,7 +113,9 @@ func (n *Node) hearBackup(ctx context.Context, call backupCall) {
 		n.witness.forked.Store(call.Complete)
 	}
 	n.rememberBackup(true)
-	if h := n.witness.hold.Load(); h != nil && n.CheckPosition(ctx, call.End, "") == nil {
+	h := n.witness.hold.Load()
+	if (h != nil || !n.witness.hasChecked.Load()) && n.CheckPosition(ctx, call.End, "") == nil {
+		n.witness.hasChecked.Store(true)
 		n.witness.end(h)
 	}
 }
@@ -138,10 +146,8 @@ func (n *Node) watchHolds(ctx context.Context, c *consensus) {
 			last = time.Now()
 			continue
 		}
-		vouches, differs := n.askLeaderAboutHold(ctx, c)
-		if !differs {
-			h.lasted += time.Since(last)
-		}
+		vouches := n.leaderVouches(ctx, c)
+		h.lasted += time.Since(last)
 		last = time.Now()
 		if vouches {
 			n.witness.end(h)
@@ -152,37 +158,38 @@ func (n *Node) watchHolds(ctx context.Context, c *consensus) {
 	}
 }
 
-// askLeaderAboutHold reports whether the leader vouches for this node's state, or has another one. The
-// log would not tell: nodes that were rolled back can apply entries of their own, before an intact node
-// becomes the leader and overwrites those.
-func (n *Node) askLeaderAboutHold(ctx context.Context, c *consensus) (vouches, differs bool) {
+// leaderVouches reports whether another node leads, and vouches for the cluster.
+func (n *Node) leaderVouches(ctx context.Context, c *consensus) bool {
 	address, id := c.raft.LeaderWithID()
-	own, ok := n.state.checkpoints.newest()
-	if !ok || id == "" || id == c.self {
-		return false, false
+	if id == "" || id == c.self {
+		return false
 	}
-	leader := raft.Server{ID: id, Address: address}
-	state := n.divergence.ask(ctx, leader, own)
-	if state == nil || state.Hash != own.hash {
-		return false, state != nil
-	}
-	status := n.roster.statusOf(ctx, leader)
-	return status != nil && status.Role == Leader && status.vouches(), false
+	status := n.roster.statusOf(ctx, raft.Server{ID: id, Address: address})
+	return status != nil && status.Role == Leader && status.vouches()
 }
 
-// decideHold makes a new leader hold writes, unless a majority of the voters vouch for the cluster.
+// decideHold makes a new leader hold writes, unless a majority of the voters vouch for the cluster. It
+// waits only for the replies that decide that, so a dead voter does not prolong a failover.
 func (n *Node) decideHold(ctx context.Context, c *consensus) {
 	own, voters := n.Status(), c.voters()
 	if !own.HasBackup {
 		return
 	}
-	vouching := 0
-	for _, r := range append(n.survey.ask(ctx, except(voters, c.self), secondLookTimeout), &report{Status: own}) {
-		if r != nil && r.vouches() {
-			vouching++
+	votes := make(chan bool, len(voters)+1)
+	votes <- own.vouches()
+	for _, s := range except(voters, c.self) {
+		go func() {
+			reply := n.roster.askWithin(ctx, s, slowStatusTimeout)
+			votes <- reply.ID == s.ID && reply.Status.vouches()
+		}()
+	}
+	missing := len(voters)/2 + 1
+	for left := len(voters); 0 < missing && missing <= left; left-- {
+		if <-votes {
+			missing--
 		}
 	}
-	if vouching > len(voters)/2 {
+	if missing == 0 {
 		n.witness.hold.Store(nil)
 	} else {
 		n.witness.begin()

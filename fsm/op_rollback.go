@@ -17,6 +17,9 @@ import (
 //	state A, lost state 0   a repeat, or a second backup: nothing happens
 //	state 0, lost state A   the same disk snapshot was put back again: jump to B
 //	state B, lost state B   a snapshot from after that jump was put back: jump to C
+//
+// The exception is the jump at the start of a restored cluster, which has dealt with no loss. A lower
+// lost state is then that of another copy of the restored directory.
 type Rollback struct {
 	FirstRevision uint64 // FirstRevision is that of the lost state's [Mark].
 	Reason        string // Reason is the reason for the freezes.
@@ -53,7 +56,6 @@ func decodeRollback(d *codec.Decoder) Op {
 }
 
 // IsKnown reports whether the cluster has dealt with a rollback, so that the command does nothing.
-// The jump at the start of a restored cluster does not count: the lost state may be that of another copy.
 func (op Rollback) IsKnown(v View) bool {
 	return op.FirstRevision < v.s.firstRevision && v.s.lastJump != byStart
 }

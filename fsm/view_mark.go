@@ -35,16 +35,22 @@ func (v View) Mark() Mark {
 			mark.Ordinal, mark.Revision, mark.RevisionHash = r.ordinal, r.revision, shorten(r.lastHash)
 		}
 	}
-	log := v.s.auditLog
-	for i := len(log) - 1; i >= 0 && log[i].isUpkeep(); i-- {
-		if log[i].Action == rollbackAction {
-			log = log[:i]
-		}
-	}
-	if n := len(log); n > 0 {
-		mark.Audit, mark.AuditHash = log[n-1].Number, shorten(log[n-1].hash())
+	if log := beforeLastRollbacks(v.s.auditLog); len(log) > 0 {
+		last := log[len(log)-1]
+		mark.Audit, mark.AuditHash = last.Number, shorten(last.hash())
 	}
 	return mark
+}
+
+// beforeLastRollbacks cuts an audit log before the first rollback that only upkeep follows, if there is one.
+func beforeLastRollbacks(log []AuditEntry) []AuditEntry {
+	end := len(log)
+	for i := len(log) - 1; i >= 0 && log[i].isUpkeep(); i-- {
+		if log[i].Action == rollbackAction {
+			end = i
+		}
+	}
+	return log[:end]
 }
 
 // Lacks reports whether the state certainly does not continue the one that had a mark. It is the

@@ -6,10 +6,12 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// SnapshotDisk copies the stores of a node, which must be stopped or idle. The function that it
+// SnapshotDisk copies the stores of a node, as they are at this moment of virtual time. The function that it
 // returns puts them back while the node does not run, also more than once.
 func (n *Node) SnapshotDisk() (rollBack func()) {
+	n.memory.mu.Lock()
 	kept := slices.Clone(n.memory.kept)
+	n.memory.mu.Unlock()
 	first, _ := n.Store.FirstIndex() // a store in memory never fails
 	last, _ := n.Store.LastIndex()
 	var entries []*raft.Log

@@ -44,8 +44,9 @@ func (f *Follower) show(ctx context.Context, p client.LogPosition, followed stri
 	reader := f.Client.LogReader()
 	reader.Followed = followed
 	_, err = reader.Next(ctx, p, 0)
+	// Each of these is an answer. A node of 0.14.0 finds followed invalid.
 	if errors.Is(err, client.ErrNotFound) || errors.Is(err, client.ErrNotAllowed) || errors.Is(err, client.ErrInvalid) {
-		return showsFork(err), nil // a node of 0.14.0 finds followed invalid
+		return showsFork(err), nil
 	}
 	return false, err
 }

@@ -74,7 +74,8 @@ func (r *replay) compare(ctx context.Context, older *generation, chain []*genera
 	base := p.machine.View()
 	fork := base.CheckDescent(end)
 	if fork != nil && base.IsRollbackOf(end) && r.staysRollbackOf(ctx, end, chain, p) {
-		r.LeftOut = append(r.LeftOut, LeftOut{Generations: nameChain(chain), CompleteUntil: time.UnixMilli(p.completeUntil).UTC()})
+		until := time.UnixMilli(p.completeUntil).UTC()
+		r.LeftOut = append(r.LeftOut, LeftOut{Generations: nameChain(chain), CompleteUntil: until, View: p.machine.View()})
 		return true, nil
 	}
 	r.noteGap(end, base)
@@ -94,7 +95,7 @@ func (r *replay) staysRollbackOf(ctx context.Context, older fsm.View, chain []*g
 	if last != p.generation && p.load(last) != nil {
 		return false
 	}
-	if p.play(ctx, last) != nil || last.end.zeroed {
+	if p.play(ctx, last) != nil || last.end.zeroed || last.end.refused { // either may hide a revocation
 		return false
 	}
 	isTruncated := func(next *generation) bool { return last.checkEnd(next) != nil }

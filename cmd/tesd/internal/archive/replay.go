@@ -73,6 +73,7 @@ type Continued struct {
 type LeftOut struct {
 	Generations   string    `json:"generations"`
 	CompleteUntil time.Time `json:"completeUntil"`
+	View          fsm.View  `json:"-"` // its last state
 }
 
 // A replay is the work of [Replay] or [Check].

@@ -1,6 +1,7 @@
 package archive_test
 
 import (
+	"net/http"
 	"strings"
 	"sync/atomic"
 	"testing"
@@ -41,6 +42,14 @@ func TestDelayAfterRestart(t *testing.T) {
 			}
 		}
 	}
+	crashDistantLeader := func(s *site) {
+		for _, from := range s.Nodes {
+			for _, to := range s.Nodes {
+				s.Net.Delay(from.ID, to.ID, func() time.Duration { return 60 * time.Millisecond })
+			}
+		}
+		s.restartLeader()
+	}
 	for _, c := range []struct {
 		name            string
 		size            int
@@ -67,6 +76,10 @@ func TestDelayAfterRestart(t *testing.T) {
 			name: "a crash of the leader, without the backup", size: threeNodes, isBackupGone: true, restart: (*site).restartLeader,
 			atMost: 300 * time.Millisecond,
 		},
+		{
+			name: "a crash of a distant leader, without the backup", size: threeNodes, isBackupGone: true, restart: crashDistantLeader,
+			atMost: time.Second,
+		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			withRunningBackup(t, c.size, func(t *testing.T, s *site) {
@@ -86,6 +99,86 @@ func TestDelayAfterRestart(t *testing.T) {
 				s.wantRollbacks(0, false)
 			})
 		})
+	}
+}
+
+// wantFrozenOrAt checks that a bump of app is refused because of the freeze, or continues a version.
+func (s *site) wantFrozenOrAt(n *clustertest.Node, registry, stored string) {
+	s.t.Helper()
+	result := must(n.Propose(s.t.Context(), system(registry, fsm.Bump{EntityID: "app", Scope: fsm.Minor})))
+	if result.Refusal == nil && result.Transaction.Changes[0].OldVersion != stored {
+		s.t.Errorf("got %s, although the backup has %s", result.Transaction.Changes[0].NewVersion, stored)
+	}
+}
+
+// TestSilentMachineDoesNotDelayTheBackup checks that the backup is in time although one of its endpoints
+// is still switched off, whenever its request went there.
+func TestSilentMachineDoesNotDelayTheBackup(t *testing.T) {
+	for outage := 20 * time.Second; outage < 28*time.Second; outage += 1400 * time.Millisecond {
+		withRunningBackup(t, threeNodes, func(t *testing.T, s *site) {
+			n1, n2, n3 := s.Nodes[0], s.Nodes[1], s.Nodes[2]
+			disks := []func(){n1.SnapshotDisk(), n2.SnapshotDisk()}
+			s.bumpEverySecond(2)
+			s.crash(s.Nodes...)
+			s.mu.Lock()
+			s.gate = func(r *http.Request) {
+				if r.URL.Host == n3.ID {
+					<-r.Context().Done()
+				}
+			}
+			s.mu.Unlock()
+			for _, rollBack := range disks {
+				rollBack()
+			}
+			advanceTime(outage)
+
+			s.start(n1)
+			s.start(n2)
+
+			s.wantFrozenOrAt(s.Leader(), "shop", "1.4.0")
+		})
+	}
+}
+
+// TestIntactNodeOverwritesTheLog checks that two nodes that were rolled back repeat nothing if they
+// first apply entries of their own, and then get the log of the third. Their state then lacks the bumps
+// in the bank, although the end of the backup matches their log.
+func TestIntactNodeOverwritesTheLog(t *testing.T) {
+	overwrites := 0
+	for try := 0; try < 100 && overwrites < 3; try++ { // the election is random
+		withRunningBackup(t, threeNodes, func(t *testing.T, s *site) {
+			n1, n2, n3 := s.Nodes[0], s.Nodes[1], s.Nodes[2]
+			s.run("bank", fsm.Put{Entity: entity("app", "", "1.0.0")})
+			disks := []func(){n1.SnapshotDisk(), n2.SnapshotDisk()}
+			for range 2 {
+				s.run("bank", fsm.Bump{EntityID: "app", Scope: fsm.Minor})
+			}
+			s.restartLeader()
+			s.restartLeader()
+			s.bumpEverySecond(2)
+			check(s.stopFollower())
+			s.crash(s.Nodes...)
+			for _, rollBack := range disks {
+				rollBack()
+			}
+			s.start(n1)
+			s.start(n2)
+			s.Leader()
+			s.start(n3)
+			advanceTime(1800 * time.Millisecond)
+			if n3.Status().Role != cluster.Leader {
+				return
+			}
+			overwrites++
+
+			s.restartFollower()
+			advanceTime(settle)
+
+			s.wantFrozenOrAt(n1, "bank", "1.2.0")
+		})
+	}
+	if overwrites == 0 {
+		t.Error("the schedule was not reached: the intact node has never become the leader")
 	}
 }
 

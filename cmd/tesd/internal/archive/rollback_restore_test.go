@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"github.com/tesd/tesd/client"
+	"github.com/tesd/tesd/cluster"
 	"github.com/tesd/tesd/cmd/tesd/internal/archive"
 	"github.com/tesd/tesd/cmd/tesd/internal/restore"
 	"github.com/tesd/tesd/fsm"
@@ -40,6 +41,9 @@ func TestChoiceOfHistory(t *testing.T) {
 		{name: "a bump in the base", beforeFreeze: bump, refuses: true},
 		{name: "a token in the base", beforeFreeze: func(s *site) { s.run("", newToken) }, refuses: true},
 		{name: "a token", afterFreeze: func(s *site, _ func()) { s.run("", newToken) }, refuses: true},
+		{name: "a revocation that has locked the backup out", refuses: true, afterFreeze: func(s *site, _ func()) {
+			s.run("", fsm.RevokeAccess{Name: "backup"})
+		}},
 		{name: "a deletion", afterFreeze: func(s *site, _ func()) { s.run("shop", fsm.DeleteRegistry{}) }, refuses: true},
 		{name: "a bump in a later generation", refuses: true, afterFreeze: func(s *site, _ func()) {
 			s.unfreezeAll()
@@ -49,6 +53,7 @@ func TestChoiceOfHistory(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
+				s.followWithToken("backup")
 				rollBack := s.snapshotDisks(s.Nodes...)
 				s.bumpEverySecond(2)
 				check(s.stopFollower())
@@ -99,6 +104,26 @@ func TestLeftOutHistoryBlocksNothing(t *testing.T) {
 		wantUsable()
 		check(os.Rename(s.path("000001"), filepath.Join(t.TempDir(), "old")))
 		wantUsable()
+	})
+}
+
+// TestRestoreNamesAFreezeThatItLeavesOut checks that a team's freeze from after the rollback is not
+// dropped in silence.
+func TestRestoreNamesAFreezeThatItLeavesOut(t *testing.T) {
+	withRunningBackup(t, oneNode, func(t *testing.T, s *site) {
+		rollBack := s.snapshotDisks(s.Nodes...)
+		s.bumpEverySecond(2)
+		rollBack()
+		s.run("shop", fsm.Freeze{Frozen: true, Reason: "audit"})
+		advanceTime(settle)
+
+		report := must(restore.Run(t.Context(), restore.Options{
+			Backup: s.dir, Freeze: true, DataDir: t.TempDir(), NodeID: "n1", Peers: []cluster.Peer{{ID: "n1", Address: "n1:9000"}},
+		}))
+
+		if want := []restore.Freeze{{RegistryID: "shop", Reason: "audit"}}; !slices.Equal(report.Freezes, want) {
+			t.Errorf("the restore names the freezes %v, want %v", report.Freezes, want)
+		}
 	})
 }
 

@@ -206,6 +206,21 @@ func TestNoFreezeWithoutRollback(t *testing.T) {
 			wantError(t, drill.readLog(s.position()), nil, "its id is now")
 			drill.wantRollbacks(0, false)
 		},
+		"a backup that has followed a drill, and a restart of one node": func(t *testing.T, s *site) {
+			check(s.stopFollower())
+			drill := newSite(t)
+			drill.dir = s.dir
+			drill.prepareCluster(oneNode)
+			drill.restore(s.Leader().View())
+			drill.startAll()
+			drill.restartFollower()
+			advanceTime(settle)
+			drill.bumpEverySecond(1)
+			check(drill.stopFollower())
+			s.crash(s.Nodes[0])
+			s.startAll()
+			s.restartFollower()
+		},
 		"the directory of another cluster": func(t *testing.T, s *site) {
 			s.crash(s.Nodes...)
 			s.prepareCluster(threeNodes)

@@ -128,6 +128,7 @@ func (r *Report) applyOptions(m *fsm.Machine, o Options) (err error) {
 	} else {
 		m.SkipRevisions(now)
 	}
+	r.addLeftOutFreezes(freezes)
 	if o.Journal != "" {
 		m.FreezeAll(now, cluster.RestoredReason) // also advances the clock, so that the records of the journal get the present time
 		r.Journal, err = replayJournal(m, o.Journal, o.SigningKeys)
@@ -182,6 +183,19 @@ func teamFreezes(view fsm.View) map[string][]string {
 		found[registry.ID()] = freezeReasons(registry)
 	}
 	return found
+}
+
+// addLeftOutFreezes adds the freezes that people have set after a rollback.
+func (r *Report) addLeftOutFreezes(freezes map[string][]string) {
+	if r.Log == nil {
+		return
+	}
+	for _, l := range r.Log.LeftOut {
+		for id, reasons := range teamFreezes(l.View) {
+			isKnown := func(reason string) bool { return slices.Contains(freezes[id], reason) }
+			freezes[id] = append(freezes[id], slices.DeleteFunc(reasons, isKnown)...)
+		}
+	}
 }
 
 // freezeReasons returns the reasons of a registry's own freeze and its general one, as far as
