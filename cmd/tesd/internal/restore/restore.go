@@ -125,6 +125,9 @@ func (r *Report) applyOptions(m *fsm.Machine, o Options) (err error) {
 	freezes := teamFreezes(m.View())
 	if isUndo { // it skips revisions itself
 		freezes = teamFreezes(r.Log.Undo.Later())
+		for id, reasons := range freezes {
+			freezes[id] = slices.DeleteFunc(reasons, func(reason string) bool { return reason == undoReason })
+		}
 	} else {
 		m.SkipRevisions(now)
 	}
@@ -204,7 +207,7 @@ func freezeReasons(registry fsm.Registry) (reasons []string) {
 	if reason, isFrozen := registry.OwnFreeze(); isFrozen {
 		reasons = append(reasons, reason)
 	}
-	if reason, _ := registry.Frozen(); registry.HasGeneralFreeze() && reason != undoReason {
+	if reason, _ := registry.Frozen(); registry.HasGeneralFreeze() {
 		reasons = append(reasons, reason)
 	}
 	return slices.DeleteFunc(slices.Compact(reasons), cluster.IsRestoreReason)
