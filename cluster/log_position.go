@@ -18,13 +18,13 @@ import (
 // A LogPosition identifies a command entry of one history. An index and a term would not, because both repeat after a
 // rollback of all disks.
 //
-// A backup of any release stores the digest and sends it back as it is. It has up to three parts:
+// A backup of any release stores the digest and sends it back as it is. It has these parts:
 //
 //	ENTRY-SIGNATURE.MARK
 //
-// MARK is an [fsm.Mark] with a checksum of the whole position. Each part is issued only from a level on
-// at which all nodes know it. The signature stands before the dot for nodes of 0.14.0, which meet one
-// only after a rollback: they find a good checksum and another entry, and so they freeze.
+// MARK is an [fsm.Mark] with a checksum of the whole position. There is no signature below
+// [fsm.WitnessLevel], so nodes of 0.14.0 meet one only after a rollback. Because it stands before the dot,
+// they then find a good checksum and another entry, and freeze.
 type LogPosition struct {
 	ClusterID string
 	Index     uint64
@@ -46,9 +46,6 @@ func digestOf(l *raft.Log) string {
 // positionOf returns the position of an entry that a view contains.
 func (n *Node) positionOf(l *raft.Log, view fsm.View) LogPosition {
 	p := LogPosition{ClusterID: view.Cluster().ClusterID, Index: l.Index, Digest: digestOf(l)}
-	if view.Level() < fsm.RecoveryLevel {
-		return p
-	}
 	mark := view.Mark()
 	if l.Index < view.Index() { // the backup does not have what the mark names
 		mark = fsm.Mark{FirstRevision: mark.FirstRevision}
