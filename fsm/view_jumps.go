@@ -7,8 +7,8 @@ import "cmp"
 type Jump struct {
 	First, Last uint64
 
-	// Since is the time of the last transaction that has survived, or 0 if the registry had none. Until
-	// is that of the jump. Both are in Unix milliseconds.
+	// Since is the time of the last transaction that has survived, and Until that of the jump, in Unix
+	// milliseconds. If the history has no transaction before the jump, Since is 0, and First is 1.
 	Since, Until int64
 }
 
@@ -27,7 +27,7 @@ func (r Registry) PointOf(v EntityVersion) Point {
 // side returns -1 for a point before the lost time, 0 for one within it, and 1 for one after it.
 func (j Jump) side(p Point) int {
 	switch {
-	case p.Time == 0 && p.Revision < j.First && j.First > 1: // the revisions of a new registry begin after the jump
+	case p.Time == 0 && p.Revision < j.Last && (p.Revision > 0 || j.First > 1): // a new registry begins after the jump
 		return -1
 	case p.Time == 0 || p.Time >= j.Until:
 		return 1
@@ -38,7 +38,7 @@ func (j Jump) side(p Point) int {
 }
 
 // Jumps returns the jumps whose lost time touches the period between two points, which may be equal or
-// in either order. It omits those that follow a transaction which the history has dropped.
+// in either order. Of those that the history has dropped, it knows only the last.
 func (r Registry) Jumps(a, b Point) (jumps []Jump, _ error) {
 	for _, j := range r.skippedRuns() {
 		if a.Time == 0 && b.Time == 0 && j.side(a) == j.side(b) { // that spares reading the times
@@ -67,6 +67,9 @@ func (r Registry) skippedRuns() (jumps []Jump) {
 		end = h.At(i).First + uint64(h.At(i).Count)
 	}
 	add(r.registry.revision+1, r.state.firstRevision)
+	if jumps == nil && r.state.firstRevision > 1 {
+		return []Jump{{First: 1, Last: r.state.firstRevision - 1}}
+	}
 	return jumps
 }
 
@@ -74,7 +77,7 @@ func (r Registry) skippedRuns() (jumps []Jump) {
 // happened. But a clock that was behind has left a higher number, so later times bound the result.
 func (r Registry) addTimes(j *Jump) error {
 	j.Until = min(revisionEpoch+int64(j.Last+1)/revisionsPerMillisecond, r.state.stamp)
-	if j.Last < r.registry.revision {
+	if r.registry.oldest <= j.Last+1 && j.Last < r.registry.revision {
 		next, err := r.Transaction(j.Last + 1)
 		if err != nil {
 			return err

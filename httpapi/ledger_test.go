@@ -245,7 +245,7 @@ func TestPoints(t *testing.T) {
 		"@harbor/ui@1.4.3":          "{3 [{@harbor/ui 2.0.0} {build 42} " + rest + " {py 1.0rc1}]}",
 		"2099-01-01":                "{6 [{@harbor/ui 2.0.0} {build 42} " + rest + "]}",
 	} {
-		if got, err := c.At(t.Context(), point); err != nil || fmt.Sprint(*got) != want {
+		if got, err := c.At(t.Context(), point); err != nil || fmt.Sprintf("{%d %v}", got.Revision, got.Versions) != want {
 			t.Errorf("at %s: got %v, %v; want %s", point, got, err, want)
 		}
 	}

@@ -54,7 +54,7 @@ func (o *outage) backUpContinuously() {
 func TestAnswersAboutLostTime(t *testing.T) {
 	o := startBeforeOutage(t)
 	about := func(time string) []string {
-		return []string{"list --at " + time, "get app --at " + time, "diff " + time + " " + time, "history --since " + time + " --until " + time}
+		return []string{"list --at " + time, "get app --at " + time, "show " + time, "diff " + time + " " + time, "history --since " + time + " --until " + time}
 	}
 	early := moment()
 	o.want(cli.ExitDone, "bump patch app") // 1.0.1, in revision 2

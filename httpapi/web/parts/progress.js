@@ -62,7 +62,7 @@ export function packagesOf(r) {
 /** Says what the job does, if the status alone would not tell. @param {Reservation} r */
 export function jobNote(r) {
   if (r.jobGone) return 'Its job has gone without a result. It was killed, or cannot reach the cluster.'
-  return jobRuns(r) && r.state === 'abandoned' ? 'It was abandoned, but its job is still running.' : undefined
+  return jobRuns(r) && statusOf(r) === 'abandoned' ? 'It was abandoned, but its job is still running.' : undefined
 }
 
 /** Says why a release has failed. @param {Reservation} r */

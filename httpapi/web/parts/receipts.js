@@ -4,7 +4,7 @@ import { api, APIError } from '../data/api.js'
 import { renamesIn } from '../data/renames.js'
 import { verify } from '../data/verify.js'
 import { parts } from './changes.js'
-import { el, tag, utc } from './dom.js'
+import { el, tag } from './dom.js'
 import { statusOf } from './progress.js'
 
 /** @typedef {import('../data/entities.js').Change} Change */
@@ -147,10 +147,13 @@ export const pageSize = 100
  *   a restore or a rollback has skipped, and the time that it has lost
  */
 
+/** Returns a time with its seconds, because little may have been lost. @param {number} time */
+const exactly = (time) => `${new Date(time).toISOString().slice(0, 19).replace('T', ' ')} UTC`
+
 /** Says that an answer may be incomplete. @param {Jump} jump */
 export const jumpNotice = ({ first, since, until }) => el('p', { class: 'notice warn' },
-  el('strong', {}, `The cluster was restored or rolled back after revision ${first - 1}.`),
-  ` Changes from ${since ? `${utc(since)} to` : 'before'} ${until ? utc(until) : 'that'} may be missing.`)
+  el('strong', {}, `The cluster was restored or rolled back${first > 1 ? ` after revision ${first - 1}` : ''}.`),
+  ` Changes from ${since ? `${exactly(since)} to` : 'before'} ${until ? exactly(until) : 'that'} may be missing.`)
 
 /**
  * Returns the jumps that touch the period between two points, in either order.

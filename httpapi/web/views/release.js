@@ -177,7 +177,7 @@ function stages(r) {
   if (step && step !== 'upload') list.splice(allUploaded ? 2 : 1, 0, { title: step.charAt(0).toUpperCase() + step.slice(1), note: '', done: false })
   const at = list.find((stage) => !stage.done)
   const ended = step ? 'failed' : 'stopped' // a job that was killed may not have reached that stage
-  const halted = r.state === 'open' ? 'running' : ended
+  const halted = r.state === 'open' || jobNote(r) ? 'running' : ended
   return el('ol', { class: 'stages', 'aria-label': 'Stages' }, list.map((stage) => {
     const state = stage.done ? 'done' : stage === at ? halted : 'waiting'
     return el('li', { class: state }, stage.title, el('span', { class: 'unseen' }, `, ${state}`), el('small', {}, stage.note))

@@ -202,8 +202,7 @@ func (df differ) changesOfPoints(ctx context.Context) (*pointDiff, error) {
 	if err != nil {
 		return nil, err
 	}
-	jumps, err := lookup.JumpsBetween(ctx, df.r, df.c, df.points[0], df.points[1])
-	lookup.WarnOfJumps(df.r, jumps)
+	jumps, err := lookup.WarnOfLostTime(ctx, df.r, df.c, df.points[0], df.points[1])
 	return &pointDiff{From: revisions[0], To: revisions[1], Changes: changes, Jumps: jumps, nonCurrentID: nonCurrentID}, err
 }
 

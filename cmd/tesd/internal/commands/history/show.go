@@ -162,6 +162,11 @@ func uncommittedRelease(ctx context.Context, r *cli.Remote, c *client.Client, e 
 }
 
 func explainTransaction(ctx context.Context, r *cli.Remote, c *client.Client, point string) (*explanation, error) {
+	if _, isTime := wire.ParseTime(point); isTime {
+		if _, err := lookup.WarnOfLostTime(ctx, r, c, point, point); err != nil {
+			return nil, err
+		}
+	}
 	page, err := c.History(ctx, client.HistoryOptions{Until: point, Last: 1}, r.Freshness()...)
 	if err != nil {
 		return nil, err

@@ -3,7 +3,6 @@ package ledger
 import (
 	"cmp"
 	"context"
-	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/tesd/tesd/client"
@@ -69,6 +68,9 @@ func Versions(a *cli.App) *cobra.Command {
 		if r.Format == cli.FormatTable {
 			q.Details = r.AllRegistries || a.NewPage().IsTerminal() // these tables show notes
 		}
+		if err := o.warnOfLostTime(ctx, r); err != nil {
+			return err
+		}
 		switch {
 		case q.isSearch:
 			return printContaining(ctx, r, q, o.components)
@@ -121,6 +123,21 @@ func (o *versionsOptions) check(r *cli.Remote, args []string) error {
 	return nil
 }
 
+// warnOfLostTime warns if --since reaches back into the time that the registry has lost.
+func (o *versionsOptions) warnOfLostTime(ctx context.Context, r *cli.Remote) error {
+	if o.since == "" || r.AllRegistries {
+		return nil
+	}
+	c, err := r.Client()
+	if err == nil {
+		_, err = lookup.WarnOfLostTime(ctx, r, c, o.since, "")
+	}
+	if wire.HasCode(err, client.CodeRegistryNotFound) { // it has no versions
+		return nil
+	}
+	return err
+}
+
 // listReleases prints the versions that q selects, once it has them all.
 func listReleases(ctx context.Context, r *cli.Remote, q versionQuery) error {
 	c, err := r.Client()
@@ -130,13 +147,6 @@ func listReleases(ctx context.Context, r *cli.Remote, q versionQuery) error {
 	list, err := collectReleases(ctx, r, c, q)
 	if err != nil {
 		return err
-	}
-	if !q.since.IsZero() && !r.AllRegistries {
-		jumps, err := lookup.JumpsBetween(ctx, r, c, q.since.Format(time.RFC3339Nano), "")
-		if err != nil {
-			return err
-		}
-		lookup.WarnOfJumps(r, jumps)
 	}
 	return printReleases(r, list, q.ReleasesOptions, nil)
 }

@@ -85,12 +85,16 @@ func WarnOfJumps(r *cli.Remote, jumps []client.Jump) {
 		} else if j.Until != 0 {
 			lost = "before " + cli.TimeText(j.Until)
 		}
-		r.WarnOnce("the cluster was restored or rolled back after revision %d, so changes from %s may be missing.", j.First-1, lost)
+		when := ""
+		if j.First > 1 {
+			when = " after revision " + cli.Number(j.First-1)
+		}
+		r.WarnOnce("the cluster was restored or rolled back%s, so changes from %s may be missing.", when, lost)
 	}
 }
 
-// JumpsBetween returns the jumps that touch the period between two points. An empty one means now.
-func JumpsBetween(ctx context.Context, r *cli.Remote, c *client.Client, a, b string) ([]client.Jump, error) {
+// WarnOfLostTime is [WarnOfJumps] for the period between two points, and returns its jumps. An empty b means now.
+func WarnOfLostTime(ctx context.Context, r *cli.Remote, c *client.Client, a, b string) ([]client.Jump, error) {
 	page, err := c.History(ctx, client.HistoryOptions{Since: a, Until: b, Limit: 1}, r.Freshness()...)
 	if wire.HasCode(err, client.CodeRevisionCompacted) { // the period begins before the history, so all of that counts
 		page, err = c.History(ctx, client.HistoryOptions{Until: b, Limit: 1}, r.Freshness()...)
@@ -98,6 +102,7 @@ func JumpsBetween(ctx context.Context, r *cli.Remote, c *client.Client, a, b str
 	if err != nil {
 		return nil, err
 	}
+	WarnOfJumps(r, page.Jumps)
 	return page.Jumps, nil
 }
 
