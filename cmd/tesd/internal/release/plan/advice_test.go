@@ -250,6 +250,7 @@ func TestFollowingAdviceOnChanges(t *testing.T) {
 	followAdvice(t, leftOut, writeFile(".changeset/x.md", "---\na: minor\n---\nx\n"), "a@1.1.0")
 
 	leftOut.name, leftOut.files = "feature of a package that is left out", map[string]string{".changeset/x.md": "---\na: minor\nb: minor\n---\nx\n"}
+	leftOut.refusal, leftOut.warning = leftOut.warning, ""
 	followAdvice(t, leftOut, writeFile(".changeset/x.md", "---\na: minor\n---\nx\n"), "a@1.1.0")
 
 	lostBreak := scenario{

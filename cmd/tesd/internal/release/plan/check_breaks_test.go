@@ -40,28 +40,67 @@ func TestBreakBelowRaisedVersion(t *testing.T) {
 		{name: "settings give a break no major", settings: "commits: {types: {breaking: minor}}", packages: raised, history: breaking, want: "v1.0.1"},
 		{name: "footer", packages: raised, history: sinceTags("v1.0.0", "a/x|feat!: x", "|chore(a): y\n\nRelease-As: 1.0.1"), want: "v1.0.1"},
 		{name: "argument", packages: raised, history: breaking, args: []string{"1.0.1"}, want: "v1.0.1"},
-		{
-			name: "lowered by a reviewer", packages: raised, history: breaking,
-			proposal: plan.Proposal{"a": {From: "1.0.0", To: "2.0.0", Scope: "major"}}, want: "v1.0.1",
-		},
-		{
-			name: "lowered, and proposed again", packages: raised, history: breaking,
-			proposal: plan.Proposal{"a": {From: "1.0.0", To: "1.0.1", Lowered: true}}, want: "v1.0.1",
-		},
 	})
+}
+
+// TestWhatAStatementCovers checks that a footer or a proposal answers only the signs that its commit has.
+func TestWhatAStatementCovers(t *testing.T) {
+	const footer, sign = "|chore(a): x\n\nRelease-As: 1.0.1", "a/y|fix: y\n\nBreaking: z"
+	lowered := plan.Proposed{From: "1.0.0", To: "2.0.0", Scope: "major", Commit: commitID(1)}
+	merge := func(name string, entry plan.Proposed, late, refusal string) scenario {
+		return scenario{
+			name: name, packages: []string{"a 1.0.1"}, history: sinceTags("v1.0.0", "a/x|feat!: x", late),
+			proposal: plan.Proposal{"a": entry}, want: "v1.0.1", refusal: refusal,
+		}
+	}
+	checkPlans(t, []scenario{
+		{name: "footer after the sign", history: sinceTags("v1.0.0", sign, footer), want: "v1.0.1"},
+		{name: "footer before the sign", history: sinceTags("v1.0.0", footer, sign), want: "v1.0.1", refusal: `has "Breaking: z"`},
+		{name: "footer before a mark", history: sinceTags("v1.0.0", footer, "a/x|feat!: x"), want: "v2.0.0"},
+		{
+			name: "footer on a parallel branch", want: "v1.0.1", refusal: `has "Breaking: z"`,
+			history: sinceTags("v1.0.0", "on side", "on main", sign, "on side", footer, "on main", "merge side"),
+		},
+		{
+			name: "footer that a revert brings back", packages: []string{"a 1.0.1"}, want: "v1.0.2", refusal: `has "Breaking: z"`,
+			history: sinceTags("v1.0.0", "a/x|fix: x\n\nRelease-As: 1.5.0", "revert 1", "tag v1.0.1", sign, "revert 2"),
+		},
+
+		merge("lowered", lowered, "a/y|fix: y", ""),
+		merge("lowered before a sign", lowered, sign, "raise a to 2.0.0 in the files that have 1.0.1"),
+		merge("lowered before a mark", lowered, "a/y|feat!: y", `commit 2222222 marks the breaking change "y"`),
+		merge("lowered, and then a footer", lowered, sign+"\nRelease-As: 1.0.1", ""),
+		merge("lowered, and proposed again", plan.Proposed{From: "1.0.0", To: "1.0.1", Lowered: true, Commit: commitID(1)}, sign, "Breaking: z"),
+		merge("lowered on a lost commit", plan.Proposed{From: "1.0.0", To: "2.0.0", Commit: unknownCommit}, "a/y|fix: y", "commit 1111111 marks"),
+		merge("lowered with release 0.14.0", plan.Proposed{From: "1.0.0", To: "2.0.0", Scope: "major"}, "a/y|fix: y", ""),
+		merge("named", plan.Proposed{From: "1.0.0", To: "1.0.1", Named: true, Commit: commitID(1)}, "a/y|fix: y", ""),
+		merge("named before a sign", plan.Proposed{From: "1.0.0", To: "1.0.1", Named: true, Commit: commitID(1)}, sign, "Breaking: z"),
+	})
+}
+
+// TestCommitOfAProposal checks that a proposal records its commit if it can become a statement.
+func TestCommitOfAProposal(t *testing.T) {
+	fix, raised := sinceTags("v1.0.0", "a/x|fix: x", "a/y|fix: y"), []string{"a 1.0.1"}
+	for _, s := range []scenario{
+		{name: "compatible", history: fix},
+		{name: "incompatible", history: sinceTags("v1.0.0", "a/x|feat!: x"), want: commitID(1)},
+		{name: "footer below a mark", history: sinceTags("v1.0.0", "a/x|feat!: x\n\nRelease-As: 1.0.1"), want: commitID(1)},
+		{name: "argument", history: fix, args: []string{"patch"}, want: commitID(2)},
+		{
+			name: "proposed again", history: fix, packages: raised, want: commitID(1),
+			proposal: plan.Proposal{"a": {From: "1.0.0", To: "2.0.0", Commit: commitID(1)}},
+		},
+	} {
+		if got := mustPlan(t, s).Proposal()["a"].Commit; got != s.want {
+			t.Errorf("%s: got the commit %q, want %q", s.name, got, s.want)
+		}
+	}
 }
 
 // TestDoubtfulBreaksInCommits checks that a commit which may break a package stops its compatible
 // version until a later commit says which is meant.
 func TestDoubtfulBreaksInCommits(t *testing.T) {
-	const (
-		squash  = "a/x|fix: all\n\n* feat!: x\n\n* Revert \"feat!: x\""
-		fix     = "a/x b/x|fix: x"
-		empty   = "|feat!: y"
-		patches = "a@1.0.1 b@1.0.1"
-	)
-	two := []string{"a 1.0.0", "b 1.0.0"}
-	after := func(steps ...string) []string { return sinceTags("a@1.0.0 b@1.0.0", steps...) }
+	const squash = "a/x|fix: all\n\n* feat!: x\n\n* Revert \"feat!: x\""
 	// A branch picks a reapplication that main undoes again before the merge.
 	picked := []string{
 		"a/x|feat!: x", "revert 2", "on side", "on main", "revert 3", "revert 4", "tag v1.0.1", "revert 5", "revert 6",
@@ -74,12 +113,19 @@ func TestDoubtfulBreaksInCommits(t *testing.T) {
 			name: "picked revert", packages: []string{"a 1.0.1"}, history: append([]string{"a/x|chore: start", "tag v1.0.0"}, picked...),
 			want: "v1.0.2", refusal: "may bring back a breaking change",
 		},
-
-		{name: "empty commit", packages: two, history: after(fix, empty), want: patches, refusal: "b@1.0.1 looks compatible, but the empty commit"},
-		{name: "answered for one package", packages: two, history: after(fix, empty, "|feat(a)!: y"), want: "a@2.0.0 b@1.0.1"},
-		{name: "an earlier break is no answer", packages: two, history: after("a/x|feat!: z", fix, empty), want: "a@2.0.0 b@1.0.1", refusal: "b@1.0.1 looks"},
-		{name: "an earlier footer is no answer", packages: two, history: after(fix+"\n\nRelease-As: 1.0.5", empty), want: patches, refusal: "a@1.0.1 looks"},
-		{name: "denied for all", packages: two, history: after(fix, empty, "|chore(a,b): y\n\nRelease-As: 1.0.1"), want: patches},
+		{
+			name: "reapplied after a release", packages: []string{"a 1.0.1"}, want: "v1.0.2", refusal: `brings back "Breaking: y"`,
+			history: sinceTags("v1.0.0", "a/x|fix: x\n\nBreaking: y", "revert 1", "a/y|fix: y", "tag v1.0.1", "revert 2"),
+		},
+		{
+			name: "in a merge", want: "v1.0.1", refusal: `has "Breaking: y"`,
+			history: sinceTags("v1.0.0", "on side", "a/x|fix: x", "on main", "merge side|Merge branch 'side'\n\nBreaking: y"),
+		},
+		{
+			name: "in a merge with the title of its commit", want: "v1.0.1", refusal: `has "Breaking: y"`, notes: "x (1111111)",
+			history: sinceTags("v1.0.0", "on side", "a/x|fix: x", "on main", "merge side|fix: x\n\nBreaking: y"),
+			explain: "commit 2 (a): the same change as another commit; commit 1 (a): patch",
+		},
 	})
 }
 
@@ -91,30 +137,6 @@ func TestArgumentVouchesOnlyForItsPackage(t *testing.T) {
 	checkPlans(t, []scenario{
 		{name: "not named", packages: packages, history: history, args: []string{"a=major"}, want: "a@2.0.0 b@1.0.1", refusal: "add the argument b=major"},
 		{name: "named", packages: packages, history: history, args: []string{"a=major", "b=patch"}, want: "a@2.0.0 b@1.0.1"},
-	})
-}
-
-// TestUnreadChangesets checks that a break in a file which is not read stops a patch, unless the
-// file is plainly meant not to count.
-func TestUnreadChangesets(t *testing.T) {
-	unread := func(name, scope, refusal, warning string) scenario {
-		return scenario{
-			name: name + " " + scope, history: sinceTags("v1.0.0"), files: map[string]string{".changeset/x.md": "---\na: patch\n---\nx"},
-			adjustChanges: func(_ *plan.Bases, c *plan.Changes) {
-				c.Unread = append(c.Unread, intent.ParseChangeset(name, []byte("---\na: "+scope+"\n---\ny")))
-			},
-			want: "v1.0.1", refusal: refusal, warning: warning,
-		}
-	}
-	const refusal, warning = "asks for an incompatible version, and is not read", "looks like a changeset"
-	checkPlans(t, []scenario{
-		unread(".changeset/api/y.md", "major", refusal, ""),
-		unread(".changeset/y.mdx", "major", refusal, ""),
-		unread("a/.changeset/y.md", "major", refusal, ""),
-		unread(".changeset/api/y.md", "minor", "", warning),
-		unread(".changeset/.y.md", "major", "", warning),
-		unread(".changeset/.later/y.md", "major", "", warning),
-		unread(".changeset/README.md", "major", "", warning),
 	})
 }
 

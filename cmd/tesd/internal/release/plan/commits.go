@@ -139,13 +139,14 @@ func (w *Work) checkRoot(isAfter func(*cutoff) bool) error {
 }
 
 // hasChanges reports whether a commit can stand for a change. A release commit cannot. Nor can a merge with a title
-// such as "Merge branch 'topic'", because the commits that it brings in count by themselves.
+// such as "Merge branch 'topic'", because the commits that it brings in count by themselves,
+// unless its own message announces a break.
 func (c *Commit) hasChanges() bool {
 	if c.Message == nil {
 		return false
 	}
 	describesChange := func(change intent.Change) bool { return change.Type != "" || change.StartsRelease() }
-	return !c.isMerge() || slices.ContainsFunc(c.Parsed().Changes, describesChange)
+	return !c.isMerge() || slices.ContainsFunc(c.Parsed().Changes, describesChange) || c.Parsed().UncountedBreak != ""
 }
 
 // isUnderstood reports whether a commit stands for a change, and its message says what kind of change that is.
@@ -184,7 +185,10 @@ func (w *Work) Assign(files map[Diff][]FileChange, old OldFiles) error {
 				c.newTo = append(c.newTo, v)
 			}
 		}
-		hasReleased := func(cuts *packageCutoffs) bool { return !isAfter(cuts.released) }
+		hasReleased := func(cuts *packageCutoffs) bool {
+			unpushed, _ := cuts.earliestRelease(isAfter)
+			return unpushed != nil || !isAfter(cuts.released)
+		}
 		c.lacksPackage = len(c.packages) == 0 && !slices.ContainsFunc(w.byPackage, hasReleased)
 	})
 	w.findSameTitles()

@@ -74,6 +74,10 @@ func (j *judge) restoredChanges(c *Commit, pkg *Package) (changes []intent.Chang
 			} else if first.isUnderstood() {
 				changes = addChanges(changes, first.Parsed().Changes)
 			}
+			if key := (commitFor{c, pkg}); first.Parsed() != nil {
+				sign := cmp.Or(j.restoredSigns[commitFor{first, pkg}], first.Parsed().UncountedBreak, first.Parsed().CanceledBreak)
+				j.restoredSigns[key] = cmp.Or(j.restoredSigns[key], sign)
+			}
 		}
 	}
 	own := c.Parsed().Changes

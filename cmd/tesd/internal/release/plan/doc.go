@@ -28,7 +28,8 @@
 // (version_solve.go), counts each version (version_next.go), and skips or refuses taken ones (version_conflicts.go).
 // Calendar versions also need a date (version_clock.go), and not every scheme has pre-releases (version_prerelease.go).
 //
-// breaks.go finds the signs that a version breaks its users, and check_breaks.go refuses a compatible one against them.
+// breaks.go finds the signs that a version breaks its users, statements.go says which of them
+// somebody has answered, and check_breaks.go refuses a compatible version against the others.
 //
 // [Plan.Actions] then says what to write into the checkout, and [Plan.Explain] accounts for each change. coverage.go
 // checks that a pull request describes its changes.

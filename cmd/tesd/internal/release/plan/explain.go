@@ -137,6 +137,9 @@ func (p *Plan) outcome(v *verdict) (scope, reason string) {
 // whyNoLevel says why a commit that counts asks for no release. Its type may start none, as "docs" does, or its title
 // may not be conventional.
 func (p *Plan) whyNoLevel(v *verdict) string {
+	if len(v.changes) == 0 { // see [verdict.leaveTo]
+		return "the same change as another commit"
+	}
 	if v.Parsed().Understood {
 		if kind := v.changes[0].Type; kind != "" {
 			return kind + " starts no release"

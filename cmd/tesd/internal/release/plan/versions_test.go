@@ -46,7 +46,7 @@ func TestScopes(t *testing.T) {
 		{name: "Release-As", history: sinceTags("v1.0.0", "a/x|chore: x\n\nRelease-As: 3.0.0"), want: "v3.0.0"},
 		{
 			name: "Release-As too low", history: sinceTags("v1.0.0", "a/x|fix: x\n\nRelease-As: 0.9.0"), want: "v1.0.1",
-			warning: `ignoring "Release-As: 0.9.0"`,
+			refusal: `"Release-As: 0.9.0", which is not a version above a@1.0.0`,
 		},
 		{
 			name:    "newest Release-As",
@@ -72,7 +72,7 @@ func TestScopes(t *testing.T) {
 		{
 			name:    "Release-As without a version",
 			history: sinceTags("v1.0.0", "a/x|chore: x\n\nRelease-As: 2.0.0", "a/x|chore: y\n\nRelease-As: soon"),
-			want:    "v2.0.0", warning: `ignoring "Release-As: soon"`,
+			want:    "v2.0.0", refusal: `"Release-As: soon", which is not a version`,
 		},
 		{name: "patch-types", settings: "patch-types: [docs]", history: sinceTags("v1.0.0", "a/x|docs: x"), want: "v1.0.1"},
 		{name: "argument wins", history: sinceTags("v1.0.0", "a/x|feat!: x"), args: []string{"patch"}, want: "v1.0.1"},

@@ -243,6 +243,24 @@ func (l Log) Unreleased() []string {
 	return noteLines(l.text[start:end])
 }
 
+// UnreleasedMarkdown returns the lines below "Unreleased", without the placeholders of a template
+// and the comments of reStructuredText. Every heading has the form "### Title".
+func (l Log) UnreleasedMarkdown() []string {
+	start, end := l.unreleasedPart()
+	text := ""
+	for h := range l.headings() {
+		if h.end > end {
+			break
+		}
+		if h.start >= start {
+			text += l.text[start:h.start] + strings.Repeat("#", h.level) + " " + h.words() + "\n"
+			start = h.end
+		}
+	}
+	isPlaceholder := func(line string) bool { return placeholderItem.MatchString(line) || strings.HasPrefix(line, ".. ") }
+	return slices.DeleteFunc(strings.Split(text+l.text[start:end], "\n"), isPlaceholder)
+}
+
 // unreleasedPart returns the offsets of the text between the heading "Unreleased" and the first release.
 func (l Log) unreleasedPart() (start, end int) {
 	end = len(l.text)

@@ -44,6 +44,7 @@ func ParseLevel(text string) (Level, bool) {
 type Intent struct {
 	Level    Level
 	Exact    string // a version, which wins over all levels
+	Commit   string // the id of the commit that it comes from, if any
 	Named    bool   // it comes from an argument
 	Breaking bool   // it comes from a commit with a breaking change
 	Note     changelog.Note

@@ -116,6 +116,11 @@ type Fragment struct {
 	Content []byte
 }
 
+// HasText reports whether a content has the words of the fragment, however its lines end.
+func (f Fragment) HasText(content []byte) bool {
+	return slices.Equal(strings.Fields(string(content)), strings.Fields(string(f.Content)))
+}
+
 // IsFragment reports whether a file in one of [Towncrier.Dirs] has a note.
 func (t *Towncrier) IsFragment(name string) bool {
 	return !t.ignores(name) && slices.ContainsFunc(t.types, func(kind fragmentType) bool {

@@ -1,19 +1,35 @@
 package intent
 
 import (
+	"cmp"
 	"path"
 	"slices"
-
-	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
+	"strings"
 )
 
-// AnnouncesBreak reports whether a fragment announces a breaking change: by its type, as
-// 7.breaking.md does, by the heading of that type, or with a label such as "**Breaking:**".
+// AnnouncesBreak reports whether a fragment announces a breaking change. Its type counts as a
+// heading, both by name and by title. If it has no known type, each part of its file name does.
 func (t *Towncrier) AnnouncesBreak(f Fragment) bool {
-	text := normalize(string(f.Content))
-	hasBreakingType := slices.ContainsFunc(t.types, func(kind fragmentType) bool {
-		_, hasType := t.issueOf(path.Base(f.Path), kind)
-		return hasType && (changelog.IsBreakingTitle(kind.name) || changelog.IsBreakingTitle(kind.heading))
+	base := path.Base(f.Path)
+	headings := strings.Split(base, ".")
+	for _, kind := range t.types {
+		if _, hasType := t.issueOf(base, kind); hasType {
+			headings = []string{kind.name, kind.heading}
+		}
+	}
+	text := cmp.Or(strings.TrimSpace(normalize(string(f.Content))), "empty") // that gives a note too
+	spaces := strings.NewReplacer("-", " ", "_", " ")
+	return slices.ContainsFunc(headings, func(heading string) bool {
+		return announcements("# "+spaces.Replace(heading)+"\n"+text) != nil
 	})
-	return hasBreakingType && !changelog.DeniesBreak(text) || changelog.HasBreakingLabel(text)
+}
+
+// IsMisnamed reports whether a file below dir, one of [Towncrier.Dirs], seems meant as a fragment,
+// but is not read. A dot at the start of its name, or of its subfolder's, parks it.
+func (t *Towncrier) IsMisnamed(dir, name string) bool {
+	base := path.Base(name)
+	isRead := t.IsFragment(name) && slices.Contains(t.Dirs, path.Dir(name))
+	isParked := t.ignores(name) || strings.Contains(strings.TrimPrefix(name, dir), "/.")
+	hasIssue := '0' <= base[0] && base[0] <= '9' || strings.HasPrefix(base, t.orphanPrefix)
+	return !isRead && !isParked && (hasIssue || keyword.MatchString(base))
 }
