@@ -17,7 +17,7 @@ import (
 // A package is left out if no argument is known to be harmless.
 func (p *Plan) adviseLevels(bases []*Base) map[*Base]intent.Level {
 	breaking, err := p.findBreaking(bases)
-	if err != nil {
+	if err != nil || p.isStopped {
 		return nil
 	}
 	levels := make(map[*Base]intent.Level) // also for the other members of their groups

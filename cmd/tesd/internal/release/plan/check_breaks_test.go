@@ -43,7 +43,7 @@ func TestBreakBelowRaisedVersion(t *testing.T) {
 	})
 }
 
-// TestWhatAStatementCovers checks that a footer or a proposal answers only the signs that its commit has.
+// TestWhatAStatementCovers checks that a footer or a proposal answers only the signs of its commit.
 func TestWhatAStatementCovers(t *testing.T) {
 	const footer, sign = "|chore(a): x\n\nRelease-As: 1.0.1", "a/y|fix: y\n\nBreaking: z"
 	lowered := plan.Proposed{From: "1.0.0", To: "2.0.0", Scope: "major", Commit: commitID(1)}
@@ -66,6 +66,10 @@ func TestWhatAStatementCovers(t *testing.T) {
 			history: sinceTags("v1.0.0", "a/x|fix: x\n\nRelease-As: 1.5.0", "revert 1", "tag v1.0.1", sign, "revert 2"),
 		},
 
+		{
+			name: "shallow clone", packages: []string{"a 1.0.1"}, history: sinceTags("v1.0.0", "a/x|feat!: x"), shallow: true,
+			proposal: plan.Proposal{"a": {From: "1.0.0", To: "2.0.0", Commit: unknownCommit}}, err: "the commit for which a@1.0.1 was proposed",
+		},
 		merge("lowered", lowered, "a/y|fix: y", ""),
 		merge("lowered before a sign", lowered, sign, "raise a to 2.0.0 in the files that have 1.0.1"),
 		merge("lowered before a mark", lowered, "a/y|feat!: y", `commit 2222222 marks the breaking change "y"`),
@@ -185,6 +189,7 @@ func TestAdvisedArguments(t *testing.T) {
 			name: "pre-release", packages: []string{"a 1.0.0", "b 1.0.0-alpha.3"}, history: sinceTags("a@1.0.0 b@1.0.0-alpha.3", "a/x b/x|"+plain),
 			warning: `"tesd publish a=patch"`,
 		},
+		{name: "lost request", packages: two, history: both("a/x|"+plain, "|feat!: x"), warning: "lists all commits. If such titles"},
 		{name: "break on a maintenance branch", branch: "1.x", history: sinceTags("v1.0.0", "a/x|"+announced), warning: "lists all commits. If such titles"},
 		{
 			name: "no patch of a break for an older line", branch: "1.x", history: sinceTags("v1.0.0", "a/x|feat!: x"),

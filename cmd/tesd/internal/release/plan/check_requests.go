@@ -16,11 +16,13 @@ import (
 
 // stop refuses all releases because of a request. If none is due, it warns.
 func (ch *checker) stop(problem, advice string) {
-	switch {
-	case ch.NamePackages(), ch.FollowsArguments(), ch.Pinned != nil:
-	case len(ch.Releases) == 0:
+	if ch.FollowsArguments() || ch.Pinned != nil {
+		return
+	}
+	ch.isStopped = true
+	if len(ch.Releases) == 0 {
 		ch.Warnings.add("%s.\n%s", problem, advice)
-	default:
+	} else {
 		ch.refuse("%s, so %s must wait.\n%s", problem, phrase.List(ch.Releases), advice)
 	}
 }

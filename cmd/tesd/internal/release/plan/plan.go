@@ -27,6 +27,7 @@ type Plan struct {
 	verdicts      map[*Commit][]*verdict
 	refusals      []error
 	breaks        []Break // the signs for which a check has refused
+	isStopped     bool    // a request is lost, which any argument would pass over
 }
 
 // Nothing returns the plan that releases nothing.

@@ -92,7 +92,7 @@ func (s *story) step() {
 	}
 }
 
-// isInEffect reports whether HEAD still has all that a commit has changed, so that git can revert it.
+// isInEffect reports whether HEAD still has all changes of a commit, so that git can revert it.
 func (s *story) isInEffect(c *commit) bool {
 	changed := s.repo.changedLines(plan.Diff{From: c.parents[0].id, To: c.id})
 	for l, isAdded := range changed {
@@ -170,7 +170,7 @@ func (s *story) plan(args []string) *plan.Plan {
 	return p
 }
 
-// addFragments gives a plan the fragments of HEAD. No release deletes them here, as if all were misnamed.
+// addFragments adds the fragments of HEAD. They count as misnamed, so no release deletes them.
 func (s *story) addFragments(bases *plan.Bases, changes *plan.Changes) {
 	const text = "It is gone."
 	settings, _ := intent.FindTowncrier(".", func(name string) *manifest.File {

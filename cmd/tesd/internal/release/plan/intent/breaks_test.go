@@ -10,7 +10,7 @@ import (
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
 )
 
-// A grammarRule is one sentence of the grammar, with texts that announce a break and texts that do not.
+// A grammarRule is one sentence of the grammar, with texts that are signs and texts that are not.
 type grammarRule struct {
 	name          string
 	signs, others []string
