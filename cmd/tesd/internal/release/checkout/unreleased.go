@@ -68,7 +68,7 @@ func (c *Checkout) movedAnnouncements(ctx context.Context, bases *plan.Bases, b 
 	if !isTagged || !bases.IsProposed(b) {
 		return nil, nil
 	}
-	merges, err := c.Repo.CommitsThatChange(ctx, tag.Commit, "HEAD", []string{plan.ProposalFile})
+	merges, err := c.Repo.CommitsThatChange(ctx, tag.Commit, bases.Ancestry.Head(), []string{plan.ProposalFile})
 	if len(merges) == 0 || err != nil {
 		return nil, err
 	}
