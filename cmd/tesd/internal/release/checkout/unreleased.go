@@ -33,6 +33,7 @@ func (c *Checkout) findUnreleasedBreaks(ctx context.Context, bases *plan.Bases, 
 		if err != nil {
 			return nil, err
 		}
+		moved = slices.DeleteFunc(moved, func(a intent.Announcement) bool { return !a.IsLeftIn(text) })
 		for _, a := range slices.Concat(found, moved) {
 			isIn := func(old []byte) bool {
 				return slices.Contains(intent.AnnouncementsIn(changelog.ParseFile(name, old)), a)
@@ -40,10 +41,8 @@ func (c *Checkout) findUnreleasedBreaks(ctx context.Context, bases *plan.Bases, 
 			if !slices.Contains(found, a) {
 				isIn = a.IsLeftIn
 			}
-			if isIn(text) { // somebody may have taken a moved one out
-				sign := fmt.Sprintf(`%s lists %.80q under "Unreleased"`, name, a)
-				breaks = append(breaks, plan.Break{Base: b, Sign: sign, File: name, IsIn: isIn})
-			}
+			sign := fmt.Sprintf(`%s lists %.80q under "Unreleased"`, name, a)
+			breaks = append(breaks, plan.Break{Base: b, Sign: sign, File: name, IsIn: isIn})
 		}
 	}
 	return breaks, nil

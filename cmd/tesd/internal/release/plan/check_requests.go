@@ -53,16 +53,18 @@ func (ch *checker) checkLostRequests() {
 // lostRequest reports whether a commit asks for something that no package takes, and returns the
 // text of its footer if that is what is lost. A release of one of its packages settles it.
 func (ch *checker) lostRequest(c *workCommit) (footer string, isLost bool) {
-	if !c.hasChanges() || c.imported != nil {
+	verdicts := ch.verdicts[c.Commit]
+	isSettled := func(v *verdict) bool { return !v.counts() }
+	var changes []intent.Change
+	switch {
+	case c.imported != nil, len(verdicts) < len(c.packages), slices.ContainsFunc(verdicts, isSettled):
 		return "", false
-	}
-	changes := c.Parsed().Changes
-	if verdicts := ch.verdicts[c.Commit]; !c.lacksPackage {
-		isSettled := func(v *verdict) bool { return !v.counts() }
-		if len(verdicts) == 0 || len(verdicts) < len(c.packages) || slices.ContainsFunc(verdicts, isSettled) {
-			return "", false
-		}
+	case verdicts != nil:
 		changes = verdicts[0].changes
+	case c.lacksPackage && c.hasChanges():
+		changes = c.Parsed().Changes
+	default:
+		return "", false
 	}
 	for _, change := range changes {
 		if change.Exact != "" && !ch.isTaken(c, change) {

@@ -67,8 +67,8 @@ func AnnouncementsIn(log changelog.Log) []Announcement {
 
 // announcements returns those of a commit message, a part of a changelog or a news fragment.
 func announcements(text string) (found []Announcement) {
-	if lower := strings.ToLower(text); !strings.Contains(lower, "breaking") && !strings.Contains(lower, "incompatible") {
-		return nil // spares most texts the regular expressions
+	if !mayHaveKeyword(text) {
+		return nil
 	}
 	lines := ownLines(text)
 	for i, line := range lines {
@@ -79,6 +79,12 @@ func announcements(text string) (found []Announcement) {
 		}
 	}
 	return found
+}
+
+// mayHaveKeyword spares most texts the regular expressions.
+func mayHaveKeyword(text string) bool {
+	lower := strings.ToLower(text)
+	return strings.Contains(lower, "breaking") || strings.Contains(lower, "incompatible")
 }
 
 // ownLines returns the lines in which the author of a text says something. That leaves out code,
@@ -101,6 +107,9 @@ type label struct{ before, keyword, after string }
 
 // findLabel returns the first keyword that a line sets off, or nil.
 func findLabel(line string) *label {
+	if !mayHaveKeyword(line) {
+		return nil
+	}
 	text := typedScope.ReplaceAllStringFunc(checkBox.ReplaceAllString(line, ""), func(scope string) string {
 		if strings.HasPrefix(strings.ToLower(scope), "(breaking)") {
 			return scope
