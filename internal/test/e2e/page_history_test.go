@@ -161,7 +161,7 @@ func (s site) explainsAPartialRevert() {
 	p.wantPart("dl", "Skipped charts 1.1.0")
 	p.checkOnPhoneAndDesktop()
 
-	p.search("@harbor/ui@1.1.0")
+	p.search("@harbor/ui@1.1.0 partial-revert")
 	p.want("#matches .tag", "withdrawn")
 
 	s.tesd("revert", "4") // 5

@@ -98,7 +98,7 @@ func (s site) followsRenamedDependencies() {
 	s.tesd("rename", "charts", "plots")
 
 	p.click("main", "Save")
-	p.wantPart(".problem", "Dependency on tool is now any bump. Saving replaces that with yours.")
+	p.wantPart(".problem", "Dependency on tool is now any bump. Saving removes it.")
 	p.click("main", "Save")
 	p.until(`$("tes-entity")`)
 

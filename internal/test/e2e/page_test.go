@@ -216,7 +216,7 @@ func TestPageViews(t *testing.T) {
 		{"stray-labels", site.keepsStrayLabels},
 		{"jobs", site.freesNoVersionOfAJob},
 		{"killed-job", site.showsThatAJobHasGone},
-		{"names", site.linksByName},
+		{"link-names", site.linksByName},
 		{"removed-label", site.saysThatSavingRemoves},
 		{"record", site.leadsARecordWithItsChange},
 		{"partial-revert", site.explainsAPartialRevert},
