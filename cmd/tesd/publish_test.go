@@ -164,7 +164,7 @@ func planOf(publish []string) (args []string, isPredictable bool) {
 		case "--snapshot", "--pull-request", "--wait", "--dry-run":
 			return nil, false
 		case "--push", "--push=false", "--upload", "--upload=false", "--each", "--take-over", "--command-sets-dist-tags":
-		case "--accept-upload", "--build", "--index", "--lease", "--jobs", "--kill-after", "-o":
+		case "--accept-upload", "--build", "--index", "--lease", "--jobs", "--kill-after", "--test", "-o":
 			i++
 		default:
 			args = append(args, arg)

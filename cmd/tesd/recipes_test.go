@@ -12,7 +12,7 @@ import (
 )
 
 // openRecipe makes the folder of an ecosystem in testdata/recipes.txtar a repository with one commit. Its tesd.yaml is the recipe
-// below the heading of that ecosystem in the manual.
+// below the heading of that ecosystem in the manual, with the address of the index.
 func openRecipe(t *testing.T, ecosystem string, index *indextest.Index) *project {
 	page, err := os.ReadFile("../../docs/releasing/build-recipes.md")
 	if err != nil {
@@ -24,6 +24,7 @@ func openRecipe(t *testing.T, ecosystem string, index *indextest.Index) *project
 	if !found {
 		t.Fatalf("the manual has no recipe for %s", ecosystem)
 	}
+	recipe = strings.NewReplacer("https://npm.acme.example", index.URL, "https://python.acme.example", index.URL).Replace(recipe)
 	files, err := txtar.ParseFile("testdata/recipes.txtar")
 	if err != nil {
 		t.Fatal(err)
@@ -38,17 +39,17 @@ func openRecipe(t *testing.T, ecosystem string, index *indextest.Index) *project
 	return p
 }
 
-// refusesMistake commits a mistake of testdata/recipes.txtar, and checks that the build fails with a message and leaves no trace.
+// refusesMistake commits a mistake of testdata/recipes.txtar, and checks that the recipe fails with a message and leaves no trace.
 func (p *project) refusesMistake(mistake, message string) {
 	p.tb.Helper()
 	p.sh(`sh -e ../`+mistake+`.sh; git add -A; git commit -qm 'feat: make a mistake'; before=$(git show-ref)
-		if tesd publish; then exit 1; fi
-		test "$before" = "$(git show-ref)"; git diff --exit-code HEAD`, message, "the build script (--build or publish.build) failed")
+		if tesd publish --upload; then exit 1; fi
+		test "$before" = "$(git show-ref)"; git diff --exit-code HEAD`, message, " script (--", ") failed")
 }
 
-// TestBuildRecipes checks that the manual's build recipe for each ecosystem stops a broken package, with the real
+// TestBuildRecipes checks that the manual's recipe for each ecosystem stops a broken package, with the real
 // tools. Once the package is repaired, the same version is released. That is 1.1.0, because each mistake is
-// committed as a feature.
+// committed as a feature. A later release of one package must get its sibling from the index.
 func TestBuildRecipes(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()
@@ -58,19 +59,21 @@ func TestBuildRecipes(t *testing.T) {
 		prepare  string
 		mistakes map[string]string // a part of the error, by the script in testdata/recipes.txtar that breaks the package
 		tag      string
+		later    string // the folder of a package that needs a sibling
 		approval string // what a tool prints for the good packages
 	}{
 		"npm": {
-			index: indextest.EmptyNPM, tools: []string{"npm", "publint"},
+			index: indextest.NPM, tools: []string{"npm", "publint"},
 			prepare: `git tag kelp@1.0.0; git tag reef@1.0.0
 			mkdir -p node_modules/.bin; ln -s "$(command -v publint)" node_modules/.bin`,
-			mistakes: map[string]string{"typescript-main": "kelp/index.ts", "only-sources": "ERR_MODULE_NOT_FOUND"},
-			tag:      "kelp@1.1.0", approval: "Running publint",
+			mistakes: map[string]string{"wrong-format": "is written in ESM", "unpacked-module": "Cannot find module"},
+			tag:      "kelp@1.1.0", approval: "Running publint", later: "packages/reef",
 		},
 		"Python": {
 			index: indextest.Python, tools: []string{"uv", "twine"},
 			prepare:  "git tag kelp@1.0.0; git tag deep-reef@1.0.0",
 			mistakes: map[string]string{"no-modules": "no code in kelp-1.1.0"}, tag: "kelp@1.1.0", approval: "PASSED",
+			later: "packages/reef",
 		},
 		"Cargo": {
 			index: indextest.Cargo, tools: []string{"cargo"}, prepare: "git tag v1.0.0",
@@ -86,7 +89,10 @@ func TestBuildRecipes(t *testing.T) {
 				p.refusesMistake(mistake, message)
 				p.sh("git revert -n HEAD; git commit -qm 'chore: repair'")
 			}
-			p.sh("tesd publish; git rev-parse "+c.tag, c.approval)
+			p.sh("tesd publish --upload; git rev-parse "+c.tag, c.approval)
+			if c.later != "" {
+				p.sh("touch "+c.later+"/notes.txt; git add -A; git commit -qm 'fix: notes'; tesd publish --upload", "released 1 package", c.approval)
+			}
 		})
 	}
 }

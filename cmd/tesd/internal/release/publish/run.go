@@ -28,7 +28,7 @@ func (a *attempt) steps() []step {
 
 		// If one of these steps fails, the run gives up its lease. That frees versions which no other run has had.
 		{"commit", ifReleasing, a.makeCommit}, // write the files and make the release commit, or find that of another run
-		{"build", ifReleasing, a.build},       // build from that commit, pack every package, and inspect the archives
+		{"build", ifReleasing, a.build},       // build from that commit, pack every package, and inspect and test the archives
 		{"push", ifReleasing, a.sendCommit},   // let the remote decide which commit is released
 
 		// From here on, somebody may have seen the versions, so a failure no longer frees them.

@@ -17,6 +17,7 @@ type tools struct {
 	uploader    uploader
 	checkout    *checkout.Checkout
 	buildScript string // empty for none
+	testScript  string // empty for none
 	isMerge     bool   // HEAD has merged a release pull request
 	isDryRun    bool
 
@@ -30,7 +31,7 @@ type tools struct {
 }
 
 func newTools(c *checkout.Checkout, o Options, runner Runner) tools {
-	t := tools{runner: runner, uploader: newUploader(c, o, runner), checkout: c, buildScript: o.Build, isMerge: o.isMerge}
+	t := tools{runner: runner, uploader: newUploader(c, o, runner), checkout: c, buildScript: o.Build, testScript: o.Test, isMerge: o.isMerge}
 	t.environ, t.permissions = WithoutForgeToken(o.Environ), permissionsOf(c.Config, o)
 	if managers, ok := t.uploader.(*packageManagers); ok && o.UploadLate {
 		t.lateUploader = managers
@@ -76,8 +77,8 @@ func (c commands) prepare(ctx context.Context) checkout.Prepare {
 	}
 }
 
-// buildAndPack gives the manifests that keep a placeholder their real versions, runs the build script, and lets the uploader
-// pack and inspect the packages.
+// buildAndPack gives the manifests that keep a placeholder their real versions, runs the build script, lets the uploader
+// pack and inspect the packages, and runs the test script.
 func (c commands) buildAndPack(ctx context.Context, loan *checkout.Loan) (_ []upload.Archive, err error) {
 	if c.isDryRun {
 		if c.prepared, err = c.checkout.Repo.Untracked(ctx); err != nil {
@@ -100,7 +101,10 @@ func (c commands) buildAndPack(ctx context.Context, loan *checkout.Loan) (_ []up
 	if err != nil {
 		return archives, err
 	}
-	return archives, c.checkInstallations(ctx)
+	if err := c.checkInstallations(ctx); err != nil {
+		return archives, err
+	}
+	return archives, c.test(ctx, archives)
 }
 
 func (c commands) build(ctx context.Context) error {

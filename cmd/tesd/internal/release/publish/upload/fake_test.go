@@ -25,7 +25,8 @@ case $1 in
   config) printf '%s\n' "$SETTINGS" ;;
   pip) echo "a was not found in the package registry"; exit 1 ;;
   build) mkdir a; printf 'Name: a\nVersion: 1.0.0\n' > a/PKG-INFO; tar -czf "$3/a-1.0.0.tar.gz" a ;;
-  package) mkdir "${4#*=}/package"; tar -czf "${4#*=}/package/a-1.0.0.crate" -C .. "${PWD##*/}/Cargo.toml" ;;
+  package) [ "$2" != --list ] || exec echo Cargo.toml
+    mkdir "${4#*=}/package"; tar -czf "${4#*=}/package/a-1.0.0.crate" -C .. "${PWD##*/}/Cargo.toml" ;;
 esac
 `
 

@@ -111,7 +111,7 @@ func TestCrateAwaitsScript(t *testing.T) {
 	writeFile(t, f.dir, "repo/p/tide/login.toml", "made up")
 	err := b.upload(upload.Options{})
 	for _, name := range []string{"shoal", "tide"} {
-		wantError(t, err, name+"@1.0.0: the crate has gained these files since tesd inspected it: login.toml.")
+		wantError(t, err, name+"@1.0.0: the package has gained these files since tesd inspected it: login.toml.")
 		must(t, os.Remove(f.dir+"/repo/p/"+name+"/login.toml"))
 	}
 	must(t, b.Upload(t.Context(), packages[2], upload.Options{Uncommitted: true, Run: b.run}))

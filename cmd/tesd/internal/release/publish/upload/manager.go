@@ -36,7 +36,7 @@ type home struct {
 }
 
 // A manager is the package manager of one artifact. It gives answers, and the steps decide what
-// follows from them. It can also be a [stager], a [groupPacker] or a [groupViewer].
+// follows from them. It can also be a [stager], a [groupPacker], a [groupViewer] or a [repacker].
 //
 // A manager embeds [target], either directly or through what its ecosystem shares.
 type manager interface {
