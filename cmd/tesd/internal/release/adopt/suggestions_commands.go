@@ -22,7 +22,7 @@ func UsualPublish(build string) []config.Setting {
 		{Key: []string{"publish", "push"}, Value: true, Evidence: `A protected branch needs "pull-request: true" instead.`},
 	}
 	if build != "" {
-		settings = append(settings, config.Setting{Key: []string{"publish", "build"}, Value: build, Evidence: `This script builds the packages. Leave it out if a hook such as prepack builds, and write false if an earlier step does.`})
+		settings = append(settings, config.Setting{Key: []string{"publish", "build"}, Value: build, Evidence: `This script builds the packages. Leave it out only if a hook such as prepack rewrites its output each time, and write false if an earlier step builds.`})
 	}
 	return settings
 }

@@ -204,6 +204,7 @@ func (a *attempt) sendLate(ctx context.Context, found *findings, late *lateUploa
 		return err
 	}
 	commands := a.unreserved(late.plan)
+	commands.source = late.release.Source
 	s := &stage{checkout: a.checkout, aside: leftovers}
 	if _, err = s.build(ctx, commands, found.head()); err == nil {
 		err = a.delivery.checkNotLost(ctx)

@@ -53,17 +53,18 @@ type commands struct {
 	plan     *plan.Plan
 	reserved *client.ReserveResponse
 
+	source       string   // see [upload.PackOptions.Source]
 	hasLeftovers bool     // see [upload.PackOptions.HasLeftovers]
 	prepared     []string // see [upload.PackOptions.Prepared]
 }
 
 func (a *attempt) commands() commands {
-	return commands{tools: a.tools, plan: a.decision.Plan, reserved: &a.reservation.response}
+	return commands{tools: a.tools, plan: a.decision.Plan, reserved: &a.reservation.response, source: a.decision.source()}
 }
 
 // unreserved returns the commands of a job that reserves nothing.
 func (t tools) unreserved(p *plan.Plan) commands {
-	return commands{tools: t, plan: p, reserved: &client.ReserveResponse{Reserved: changesOf(p)}}
+	return commands{tools: t, plan: p, reserved: &client.ReserveResponse{Reserved: changesOf(p)}, source: p.Bases.Ancestry.Head()}
 }
 
 // prepare returns the function that runs the setting "prepare".

@@ -88,9 +88,6 @@ type manager interface {
 	// pack writes the archives into the empty a.folder, after the hooks that precede an upload.
 	pack(ctx context.Context, a *artifact, o packing) error
 
-	// runsHook reports whether pack runs a script of the package, which may build it.
-	runsHook(ctx context.Context) bool
-
 	// followArchive shows it each archive, from which the upload may take its settings.
 	followArchive(contents *archive.Archive)
 
@@ -142,8 +139,6 @@ func (t target) tool() string { return t.facts.Name }
 func (target) guardLogin(context.Context, index) error { return nil }
 
 func (target) rejection(context.Context, index, func() bool) string { return "" }
-
-func (target) runsHook(context.Context) bool { return false }
 
 func (target) rejectionIfNew(context.Context) string { return "" }
 

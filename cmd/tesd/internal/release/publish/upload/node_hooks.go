@@ -10,9 +10,8 @@ import (
 type hookRunner struct {
 	*nodePackage
 
-	// omitted has those that precede packing, and included those that it runs by itself before it
-	// collects the files.
-	omitted, included []string
+	// omitted has those that precede packing.
+	omitted []string
 
 	// runScript is the command that takes the name of a script. An earlier hook may have removed that script.
 	runScript []string
@@ -29,16 +28,6 @@ func (p nodePackage) hasScript(name string) bool { return p.Manifest.Str("script
 
 func (h hookRunner) beforePacking(ctx context.Context, o packing) error {
 	return h.runHooks(ctx, o.run, nil, h.omitted)
-}
-
-func (p nodePackage) runsHook(ctx context.Context) bool {
-	h := p.client.hooks()
-	hasHook := slices.ContainsFunc(slices.Concat(h.omitted, h.included), p.hasScript)
-	if !hasHook || h.disabled == nil {
-		return hasHook
-	}
-	disabled, err := h.disabled(ctx)
-	return !disabled && err == nil
 }
 
 func (h hookRunner) afterUpload(ctx context.Context, o Options) error {

@@ -197,7 +197,6 @@ func (p pnpm) hooks() hookRunner {
 	return hookRunner{
 		nodePackage: p.nodePackage,
 		omitted:     []string{"prepublishOnly", "prepublish"},
-		included:    []string{"prepack", "prepare"},
 		runScript:   []string{"pnpm", noInstall, "run", "--if-present"},
 		runOnly: func(name string) []string {
 			return []string{"pnpm", noInstall, "--config.enable-pre-post-scripts=false", "run", "--if-present", name}

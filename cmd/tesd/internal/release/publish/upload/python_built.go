@@ -2,7 +2,6 @@ package upload
 
 import (
 	"cmp"
-	"context"
 	"os"
 	"path"
 	"slices"
@@ -73,9 +72,7 @@ func isInWheel(name string, wheel []string) bool {
 	})
 }
 
-// runsHook reports whether the build backend runs code of the project, or of a plugin.
-func (p pythonPackage) runsHook(context.Context) bool { return p.hasHook() }
-
+// hasHook reports whether the build backend runs code of the project, or of a plugin.
 func (p pythonPackage) hasHook() bool {
 	build := p.Manifest.Get("tool", "hatch", "build")
 	hooks := cmp.Or(build.Get("hooks"), build.Get("targets", "sdist", "hooks"), build.Get("targets", "wheel", "hooks"),

@@ -9,6 +9,7 @@ import (
 	"regexp"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/bmatcuk/doublestar/v4"
 	"github.com/tesd/tesd/internal/text/phrase"
@@ -73,10 +74,14 @@ func listByKind(files []string) string {
 // One that git does not ignore is new, because a run starts with a clean work tree. A time in the
 // future proves nothing.
 func (b *Batch) isBuilt(t *workTree, file string) bool {
-	_, written, err := timesOf(t.path(file))
+	written := writtenAt(t.path(file))
 	source := t.resolve(file)
 	isNew := filepath.IsLocal(source) && topmostIn(b.ignoredBefore, source) == ""
-	return !isEnvFile(file) && (isNew || err == nil && b.isDuringRun(written))
+	return !isEnvFile(file) && (isNew || written.After(b.opened) && !written.After(time.Now()))
+}
+
+func (b *Batch) isChangelog(file string) bool {
+	return slices.ContainsFunc(b.Packages, func(p *Package) bool { return p.Changelog == file })
 }
 
 // entriesFor returns the entries of publish.generated that admit some built files. The next build
