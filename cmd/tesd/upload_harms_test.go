@@ -116,3 +116,39 @@ func TestUnreadableSubmodule(t *testing.T) {
 	p.sh(inRepo+"echo secret > vendor/key.pem; refuse --index $INDEX", "move them out of the package: vendor/key.pem\n")
 	p.sh(inRepo+"rm vendor/key.pem; tesd publish --index $INDEX", "uploaded oak@1.0.1")
 }
+
+// TestIgnoredByTheRoot checks that the refusal of a member names the .gitignore by which npm has
+// dropped its build, and that users can load the package after the advised change.
+func TestIgnoredByTheRoot(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	m := realManagers()["npm"]
+	m.code, m.packsAll = "p/oak/oak.js", ""
+	m.project = `echo '{"private": true, "workspaces": ["p/*"]}' > package.json; echo dist >> .gitignore
+		echo '{"name": "oak", "version": "1.0.0", "exports": "./dist/a.js"}' > p/oak/package.json
+		printf '%s\n' '  build: mkdir -p p/oak/dist; echo exports.a=1 > p/oak/dist/a.js' 'tag: v{version}' >> tesd.yaml`
+	p := m.start(t, "npm", m.index(t))
+
+	p.sh(inRepo+"refuse --index $INDEX", "the checkout has p/oak/dist/a.js, but npm leaves out what a .gitignore lists")
+
+	p.sh(inRepo+`npm pkg set -w oak 'files[]=dist'; git commit -qam 'fix: pack the build'
+		tesd publish --index $INDEX --test 'cd "$TESD_ARCHIVES"; npm install --prefix . ./*.tgz; node -p "require(\"oak\").a + 41"'`, "\n42\n")
+}
+
+// TestWheelHasItsPlugin checks that a wheel is refused without the module of its plugin, and that
+// Python can load the plugin after the repair.
+func TestWheelHasItsPlugin(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	m := realManagers()["uv"]
+	m.project += `
+		printf '%s\n' '[project.entry-points.trees]' 'oak = "acorn"' >> pyproject.toml`
+	p := m.start(t, "uv", m.index(t))
+
+	p.sh(inRepo+"refuse --index 127.0.0.1", "which its programs or plugins import: acorn.")
+	p.sh(inRepo+"tesd publish --index 127.0.0.1 --dry-run --unchecked-dependency acorn", "would upload oak@1.0.1")
+
+	p.sh(inRepo + `sed -i.ignored s/acorn/oak/ pyproject.toml; rm pyproject.toml.ignored; git commit -qam 'fix: name the module'
+		tesd publish --index 127.0.0.1; cd ..; uv venv -q; uv pip install -q oak==1.0.1
+		.venv/bin/python -c 'from importlib.metadata import entry_points; entry_points(group="trees")["oak"].load()'`)
+}

@@ -101,7 +101,7 @@ type Package struct {
 	Release               *bool       `key:"release" doc:"With false, it is released only with a group whose version it inherits. Its ranges still move."`
 	Private               *bool       `key:"private" doc:"With true, it gets versions but is not uploaded."`
 	Upload                string      `key:"upload" or:"false" doc:"For --upload: a shell command that runs in its folder instead of the package manager, also if it is private; or false for no upload."`
-	UncheckedDependencies []string    `key:"unchecked-dependencies" doc:"Requirements that its users can install, although tesd finds no fitting release of them in an index."`
+	UncheckedDependencies []string    `key:"unchecked-dependencies" doc:"Requirements that its users can install, although tesd finds no fitting release of them in an index, or that have the module of a Python entry point."`
 	Scheme                string      `key:"scheme" check:"scheme" doc:"A version scheme other than that of its ecosystem."`
 	VersionFrom           string      `key:"version-from" enum:"files tags" doc:"As at the top level, for this package."`
 	Files                 []File      `key:"files" doc:"More places that define its version. A new package without files has its version only in tags."`

@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/bmatcuk/doublestar/v4"
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
@@ -160,22 +161,28 @@ func patternsFor(file string, selections []selection, rules []string) (patterns 
 	return patterns
 }
 
-// folderFor returns the folder of a file that git ignores as a whole, or else the file. Git also
-// lists a folder that merely has no other files today, but then it lists those too. For a file that
-// git does not list, it returns the folder without tracked files.
+// folderFor returns the folder of a file that git ignores as a whole, or else the file. A rule that
+// spells out a folder counts even if git tracks something there, such as a .gitkeep. Git also lists a
+// folder that merely has no other files today, but then it lists those too. For a file that git does
+// not list, it returns the folder without tracked files.
 func (t *workTree) folderFor(file string, rules []string) string {
-	top := topmostIn(t.ignored, file)
-	if top == "" {
+	if topmostIn(t.ignored, file) == "" {
 		return t.topUntracked(file)
 	}
-	for _, all := range []string{"/*", "/**", "/**/*"} {
-		if slices.Contains(rules, top+all) {
-			return top
+	folders := foldersUp(file)
+	for _, dir := range slices.Backward(folders[1 : len(folders)-1]) {
+		for _, rule := range rules {
+			whole := allInside.ReplaceAllString(rule, "")
+			if path.Base(whole) == path.Base(dir) && doublestar.MatchUnvalidated(whole, dir) {
+				return dir
+			}
 		}
 	}
-	folders := foldersUp(file)
 	return folders[slices.IndexFunc(folders, func(name string) bool { return t.ignored[name] })]
 }
+
+// allInside matches the end of a rule for all files of a folder, as in "dist/*".
+var allInside = lazyregexp.New(`(/\*\*?)+$`)
 
 // rulesAbove returns what each .gitignore above a file ignores, as patterns from the root.
 func (t *workTree) rulesAbove(file string) (rules []string) {
@@ -183,7 +190,7 @@ func (t *workTree) rulesAbove(file string) (rules []string) {
 		for _, line := range t.lines(dir, ".gitignore") {
 			switch {
 			case strings.HasPrefix(line, "!"):
-			case strings.Contains(line, "/"):
+			case strings.Contains(strings.TrimSuffix(line, "/"), "/"):
 				rules = append(rules, path.Join(dir, line))
 			default:
 				rules = append(rules, path.Join(dir, "**", line))

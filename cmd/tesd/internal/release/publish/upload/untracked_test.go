@@ -282,16 +282,23 @@ func TestAdviceLastsButAdmitsNoSecret(t *testing.T) {
 		return files{".gitignore": rules, "package.json": packageWith(`"files": ["` + entry + `"]`), "conf/README": ""}
 	}
 	runBuilds(t, files{"package.json": packageJSON, ".gitignore": "gen\n*.mo\n*.key\n.venv\nlocal.json"}, map[string]checkoutCase{
-		"a new folder":             {built: chunks, wantRefusal: readyLine + `["gen"]`},
-		"its files are shown":      {built: chunks, wantRefusal: "has written gen/a-1f.js, gen/deep/b.js."},
-		"a folder as a flag":       {built: chunks, isSpent: true, wantRefusal: "  --generated gen"},
-		"a rebuilt folder":         {untracked: chunks, built: chunks, wantRefusal: readyLine + `["gen"]`},
-		"a key beside the folder":  {untracked: files{"a.key": "secret"}, built: chunks, wantRefusal: readyLine + `["gen"]`},
-		"a key in the folder":      {untracked: key, built: chunks, wantRefusal: eachChunk},
-		"an unpacked key in it":    {untracked: key, unpacked: []string{"gen/key"}, built: chunks, wantRefusal: eachChunk},
-		"a key in a rebuilt one":   {untracked: files{"gen/key": "secret", "gen/a-1f.js": "1"}, built: chunks, wantRefusal: eachChunk},
-		"a built .env file in it":  {built: files{"gen/.env": "secret", "gen/a.js": "1"}, wantRefusal: readyLine + `["gen/a.js"]`},
-		"all files of a folder":    {files: files{".gitignore": "/gen/*"}, built: chunks, wantRefusal: readyLine + `["gen"]`},
+		"a new folder":            {built: chunks, wantRefusal: readyLine + `["gen"]`},
+		"its files are shown":     {built: chunks, wantRefusal: "has written gen/a-1f.js, gen/deep/b.js."},
+		"a folder as a flag":      {built: chunks, isSpent: true, wantRefusal: "  --generated gen"},
+		"a rebuilt folder":        {untracked: chunks, built: chunks, wantRefusal: readyLine + `["gen"]`},
+		"a key beside the folder": {untracked: files{"a.key": "secret"}, built: chunks, wantRefusal: readyLine + `["gen"]`},
+		"a key in the folder":     {untracked: key, built: chunks, wantRefusal: eachChunk},
+		"an unpacked key in it":   {untracked: key, unpacked: []string{"gen/key"}, built: chunks, wantRefusal: eachChunk},
+		"a key in a rebuilt one":  {untracked: files{"gen/key": "secret", "gen/a-1f.js": "1"}, built: chunks, wantRefusal: eachChunk},
+		"a built .env file in it": {built: files{"gen/.env": "secret", "gen/a.js": "1"}, wantRefusal: readyLine + `["gen/a.js"]`},
+		"all files of a folder":   {files: files{".gitignore": "/gen/*"}, built: chunks, wantRefusal: readyLine + `["gen"]`},
+		"a tracked file in it": {
+			files: files{".gitignore": "gen/*\n!gen/.gitkeep", "gen/.gitkeep": ""}, built: chunks, wantRefusal: readyLine + `["gen"]`,
+		},
+		"a tracked file and a key in it": {
+			files: files{".gitignore": "gen/*\n!gen/.gitkeep", "gen/.gitkeep": ""}, untracked: key, built: files{"gen/a.js": "1"},
+			wantRefusal: readyLine + `["gen/a.js"]`,
+		},
 		"a folder that git allows": {built: texts, wantRefusal: eachText},
 		"a folder in such a one":   {built: files{"out/gen/a.js": "1"}, wantRefusal: readyLine + `["out/gen"]`},
 		"a folder with a wildcard": {files: files{".gitignore": "*]"}, built: files{"[id]/a.js": "1"}, wantRefusal: readyLine + `["./\\[id\\]"]`},

@@ -64,14 +64,16 @@ func read(t *testing.T, name string, data []byte) (*archive.Archive, error) {
 const noFindings = ""
 
 // wantFindings inspects an archive of kelp 1.0.0. want matches all findings, each after its kind,
-// such as "refusal: ". The project has the Python module tools.age.
+// such as "refusal: ". The project has the Python module tools.age and the script locales/de/a.js,
+// and its user vouches for the packages Coral_Kit and host.
 func wantFindings(t *testing.T, want, name string, files ...string) {
 	t.Helper()
 	a, err := read(t, name, pack(t, name, files...))
 	if err != nil {
 		t.Fatal(err)
 	}
-	a.Project = fstest.MapFS{"src/tools/age.py": {}}
+	a.Project = fstest.MapFS{"src/tools/age.py": {}, "locales/de/a.js": {}, "node_modules/a/a.mjs": {}}
+	a.Unchecked = []string{"Coral_Kit", "host"}
 	findings := a.Inspect("kelp", "1.0.0")
 	var lines []string
 	for _, text := range findings.Refusals {
@@ -118,7 +120,16 @@ func TestNodePackages(t *testing.T) {
 		{`"main": "dist/a.js"`, "index.js", partial + "dist/a.js"},
 		{`"main": "dist/a.js", "exports": "./dist/a.js"`, "index.js", noCode + "dist/a.js"},
 		{`"main": "./index.js"`, "", good},
+		{`"main": "index.js"`, "index.d.ts a.css", good},
+		{`"main": "index.js"`, "index.ts", partial + "index.js"},
+		{`"main": "index.js"`, "lib/a.js", partial + "index.js"},
+		{`"main": "index.js", "files": ["index.js"]`, "", partial + "index.js"},
+		{`"main": "index.js", "bin": "cli.js"`, "cli.js", good},
 		{`"main": "index.js", "bin": "cli.js"`, "", noCode + "cli.js"},
+		{`"exports": {".": "./a.js", "./l/*": "./locales/*.js"}`, "a.js", partial + `locales/\*.js`},
+		{`"exports": {".": "./a.js", "./l/*": "./locales/*.js"}`, "a.js locales/fr.js", good},
+		{`"exports": {".": "./a.js", "./l/*": {"source": "./locales/*.js"}}`, "a.js", good},
+		{`"exports": {".": "./a.js", "./*": "./*.mjs"}`, "a.js", good},
 		{`"main": "", "bin": {}, "exports": null`, "", good},
 		{`"main": false, "scripts": [], "dependencies": []`, "", good},
 		{`"main": "a.js", "scripts": {"postinstall": "make"}`, "", partial + "a.js"},
@@ -138,7 +149,9 @@ func TestNodePackages(t *testing.T) {
 		{`"main": "a.js", "types": "types/"`, "a.js types/index.d.ts", good},
 		{`"main": "a.js", "types": "src/a.d.ts"`, "a.js src/a.ts", good},
 		{`"main": "a.js", "types": "a.js"`, "a.js", good},
-		{`"main": "lib/a", "types": "src/a.ts"`, "lib/a.js lib/a.d.ts", good},
+		{`"main": "lib/a", "types": "src/a.ts"`, "lib/a.js lib/a.d.ts", noTypes + "src/a.ts"},
+		{`"main": "a.js", "types": "b.d.ts", "typesVersions": {"*": {"sub": ["c.d.ts"]}}`, "a.js c.d.ts", noTypes + "b.d.ts"},
+		{`"main": "a.js", "types": "./b.d.ts", "typesVersions": {"*": {"b.d.ts": ["c.d.ts"]}}`, "a.js c.d.ts", good},
 		{`"main": "lib/a.js", "types": "a.d.ts"`, "lib/a.js index.d.ts", good},
 		{`"main": "a.mjs", "types": "b.d.ts"`, "a.mjs a.d.ts", noTypes + "b.d.ts"},
 		{`"main": "a.js", "types": "b.d.ts", "typesVersions": {"*": {"*": ["ts/*"]}}`, "a.js ts/b.d.ts", good},
@@ -215,8 +228,8 @@ func TestPythonPackages(t *testing.T) {
 	}
 }
 
-// TestModulesOfPrograms checks that a wheel has a defect if it lacks the module of a program,
-// unless a dependency may have it.
+// TestModulesOfPrograms checks that a wheel has a defect if it lacks the module of a program or
+// a plugin, unless a dependency may have it.
 func TestModulesOfPrograms(t *testing.T) {
 	const program, noCode = "[console_scripts]\nkelp = kelp:main\n", "defect: the wheel lacks these modules.*: "
 	const reef = "Requires-Dist: reef\n"
@@ -233,15 +246,21 @@ func TestModulesOfPrograms(t *testing.T) {
 		{name: "a package", entryPoints: program, file: "kelp/__init__.py", want: ""},
 		{name: "an extension module", entryPoints: program, file: "kelp.cpython-313-x86_64-linux-gnu.so", want: ""},
 		{name: "code in the data folder", entryPoints: program, file: "kelp-1.0.0.data/purelib/kelp.py", want: ""},
-		{name: "a dependency", entryPoints: program, requirement: "Requires-Dist: reef\n", file: "kelp/py.typed", want: ""},
+		{name: "an unrelated dependency", entryPoints: program, requirement: reef, file: "kelp/py.typed", want: noCode + "kelp"},
+		{name: "a dependency with that name", entryPoints: programIn("sea_weed.cli"), requirement: "Requires-Dist: Py.Sea-Weed[a]>=1\n", file: "kelp.py"},
+		{name: "an extra with that name", entryPoints: programIn("weed"), requirement: "Requires-Dist: reef[weed]\n", file: "kelp.py", want: noCode + "weed"},
+		{name: "an unchecked dependency", entryPoints: programIn("polyp"), requirement: "Requires-Dist: coral-kit\n", file: "kelp.py"},
+		{name: "the unchecked host of a plugin", entryPoints: "[host.plugins]\nkelp = host.base:Plugin", file: "kelp.py"},
 		{name: "a module of the project", entryPoints: programIn("tools.age"), requirement: reef, file: "kelp.py", want: noCode + "tools.age"},
 		{name: "one of a packed package", entryPoints: programIn("kelp.cli"), requirement: reef, file: "kelp/__init__.py", want: noCode + "kelp.cli"},
 		{name: "a misspelled one", entryPoints: programIn("klep"), file: "kelp.py", want: noCode + "klep"},
-		{name: "a shared namespace", entryPoints: programIn("sea.reef"), requirement: reef, file: "sea/kelp/__init__.py", want: ""},
+		{name: "a shared namespace", entryPoints: programIn("sea.reef"), requirement: "Requires-Dist: sea-reef\n", file: "sea/kelp/__init__.py", want: ""},
 		{name: "within an extension", entryPoints: programIn("kelp.cli"), file: "kelp.abi3.so", want: ""},
 		{name: "behind a .pth file", entryPoints: program, file: "kelp.pth", want: ""},
 		{name: "one of Python's own", entryPoints: programIn("http.server"), file: "kelp.py", want: ""},
-		{name: "a plugin", entryPoints: "[pytest11]\nkelp = other:main", file: "kelp.py", want: ""},
+		{name: "a plugin", entryPoints: "[pytest11]\nkelp = other", file: "kelp.py", want: noCode + "other"},
+		{name: "a packed plugin", entryPoints: "[pytest11]\nkelp = kelp", file: "kelp.py"},
+		{name: "a theme without code", entryPoints: "[themes]\nkelp = kelp.theme", file: "kelp/theme/page.html"},
 		{name: "no entry points", file: "kelp-1.0.0.data/scripts/kelp", want: ""},
 		{name: "empty sections", entryPoints: "[console_scripts]\n\n[gui_scripts]\n", file: "kelp/icon.png", want: ""},
 	} {

@@ -10,7 +10,7 @@ import (
 )
 
 // inspectTypes finds the declarations that the manifest names, and for which TypeScript finds
-// nothing in the archive, not even beside the JavaScript.
+// nothing in the archive. It looks beside the JavaScript of "exports", but not beside "main".
 //
 //	{"types": "ui.d.ts", "exports": {".": {"types": "./ui.d.ts", "import": "./ui.mjs"}}}
 func (a *Archive) inspectTypes(m nodeManifest, f *Findings) {
@@ -25,10 +25,8 @@ func (a *Archive) inspectTypes(m nodeManifest, f *Findings) {
 		leadsToTypes := func(name string) bool {
 			return slices.ContainsFunc([]string{name, name + ".js", name + "/index.js"}, a.hasTypes)
 		}
-		others := append(targetsFor(m["exports"], "types", "import", "require"), m.text("main"), "index")
-		for _, target := range textsIn(m["typesVersions"]) { // as in {">=4": {"*": ["ts4/*"]}}
-			others = append(others, strings.Replace(target, "*", named, 1))
-		}
+		others := append(targetsFor(m["exports"], "types", "import", "require"), "index")
+		others = append(others, redirections(m.object("typesVersions"), path.Clean(named))...)
 		if !a.has(path.Join(".", named)) && !slices.ContainsFunc(append(others, named), leadsToTypes) {
 			missing = append(missing, path.Clean(named))
 		}
@@ -38,6 +36,23 @@ func (a *Archive) inspectTypes(m nodeManifest, f *Findings) {
 		f.defect("the archive lacks these declarations, which types, typings or exports name: %s. %s",
 			phrase.List(slices.Compact(missing)), entryPointAdvice)
 	}
+}
+
+// redirections returns the files that "typesVersions" puts in place of one. With
+// {">=4": {"*": ["ts4/*"]}}, ui.d.ts becomes ts4/ui.d.ts.
+func redirections(versions nodeManifest, name string) (files []string) {
+	for version := range versions {
+		for key, targets := range versions.object(version) {
+			match := starPattern(path.Clean(key)).FindStringSubmatch(name)
+			if match == nil {
+				continue
+			}
+			for _, target := range textsIn(targets) {
+				files = append(files, strings.Replace(target, "*", match[len(match)-1], 1))
+			}
+		}
+	}
+	return files
 }
 
 // missingTypes returns the declarations that a value in "exports" names in vain. TypeScript tries
