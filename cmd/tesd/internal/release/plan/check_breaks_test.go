@@ -273,7 +273,7 @@ func TestProposedFirstVersion(t *testing.T) {
 			proposal := mustPlan(t, scenario{args: []string{argument}}).Proposal()
 			merge := mustPlan(t, scenario{packages: []string{"a 1.1.0"}, planned: map[string]string{"a": "1.1.0"}, proposal: proposal})
 
-			err := merge.CheckLatest([]plan.Latest{{Release: merge.Releases[0], Version: "3.2.0"}})
+			err := merge.CheckLatest([]plan.Latest{{Release: merge.Releases[0], Version: "3.2.0", MayForward: true}})
 
 			checkRefusal(t, err, want)
 		})

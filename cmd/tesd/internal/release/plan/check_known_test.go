@@ -20,7 +20,8 @@ func TestLatestOfIndex(t *testing.T) {
 		name      string
 		latest    string
 		changes   []action
-		isPython  bool
+		isPython  bool // on a private index
+		isCrate   bool
 		hasOwnTag bool
 		want      string
 	}{
@@ -44,6 +45,7 @@ func TestLatestOfIndex(t *testing.T) {
 		{name: "stated below a namesake", latest: "3.2.0", changes: []action{isFirst, pass("a=1.0.0")}, isPython: true},
 		{name: "scope below a namesake", latest: "3.2.0", changes: []action{isFirst, pass("a=minor")}, isPython: true, want: refusal},
 		{name: "stated first version would become latest", latest: "3.2.0", changes: []action{isFirst, pass("a=1.0.0")}, want: refusal},
+		{name: "stated start of a moved crate", latest: "3.2.0", changes: []action{isFirst, pass("a=1.0.0")}, isCrate: true, want: refusal},
 		{name: "reserved name", latest: "0.0.1", changes: []action{isFirst}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -53,7 +55,9 @@ func TestLatestOfIndex(t *testing.T) {
 			}
 			p := mustPlan(t, s)
 
-			err := p.CheckLatest([]plan.Latest{{Release: p.Releases[0], Version: c.latest, HasDistTags: !c.isPython, HasOwnTag: c.hasOwnTag}})
+			err := p.CheckLatest([]plan.Latest{{
+				Release: p.Releases[0], Version: c.latest, MayForward: c.isPython, HasDistTags: !c.isPython && !c.isCrate, HasOwnTag: c.hasOwnTag,
+			}})
 			checkRefusal(t, err, c.want)
 		})
 	}

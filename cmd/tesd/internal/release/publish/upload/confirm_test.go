@@ -19,7 +19,7 @@ func TestUploadIsConfirmed(t *testing.T) {
 		"the index fails":   {environ: []string{"SAYS=E503", "STATUS=1"}, isSpent: true, wantRefusal: "E503"},
 		"it is accepted":    {environ: []string{earlier}, isSpent: true, isAccepted: true},
 		"it appears":        {environ: []string{`SAYS={"versions": ["0.9.0", "1.0.0"]}`}},
-		"only a higher one": {environ: []string{higher}},
+		"only a higher one": {environ: []string{higher}, wantRefusal: "does not list @co/a@1.0.0"},
 		"that for a hotfix": {environ: []string{higher}, hasRelease: true, wantRefusal: "does not list @co/a@1.0.0"},
 		"a first upload":    {environ: []string{"SAYS=E404", "STATUS=1"}, wantRefusal: "--accept-upload @co/a@1.0.0"},
 		"that is accepted":  {environ: []string{"SAYS=E404", "STATUS=1"}, isSpent: true, isAccepted: true},

@@ -71,7 +71,8 @@ type manager interface {
 	rejection(ctx context.Context, to index, isNew func() bool) string
 
 	// rejectionIfNew is like rejection for the first upload of a package to the public index.
-	rejectionIfNew(ctx context.Context) string
+	// If the version is spent, the way out needs no commit.
+	rejectionIfNew(ctx context.Context, isSpent bool) string
 
 	// offer returns what the index has of the package. Unless the answer proves which final version
 	// is the latest, or that there is none, it returns an error. That is [ErrNoIndex] if the
@@ -140,7 +141,7 @@ func (target) guardLogin(context.Context, index) error { return nil }
 
 func (target) rejection(context.Context, index, func() bool) string { return "" }
 
-func (target) rejectionIfNew(context.Context) string { return "" }
+func (target) rejectionIfNew(context.Context, bool) string { return "" }
 
 func (target) followArchive(*archive.Archive) {}
 

@@ -26,12 +26,16 @@ func (p nodePackage) npmrcAccess() string {
 	return cmp.Or(in(p.settingsDir()), in(p.Root))
 }
 
-// rejectionIfNew does not advise npm_config_access, which would change the access of the other
-// packages too.
-func (p nodePackage) rejectionIfNew(ctx context.Context) string {
+// rejectionIfNew advises npm_config_access only if it must, because that would change the access of
+// the other packages too.
+func (p nodePackage) rejectionIfNew(ctx context.Context, isSpent bool) string {
 	if !p.lacksAccess(ctx) || p.npmrcAccess() != "" {
 		return ""
 	}
-	return "a new package with a scope needs an access, or the public index may restrict or refuse it.\n" +
-		`In its package.json, set publishConfig.access to "restricted", or to "public" if everybody may see it.`
+	const problem = "a new package with a scope needs an access, or the public index may restrict or refuse it.\n"
+	if isSpent {
+		return problem + "To keep this version, run the command again with npm_config_access=restricted in the environment, " +
+			"or with npm_config_access=public if everybody may see it. That applies to each package of the release that states no access."
+	}
+	return problem + `In its package.json, set publishConfig.access to "restricted", or to "public" if everybody may see it.`
 }

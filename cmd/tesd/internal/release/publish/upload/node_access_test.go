@@ -28,7 +28,7 @@ func TestNewPackageNeedsAccess(t *testing.T) {
 		"the .npmrc":                    {environ: isNew, files: files{".npmrc": "access=public"}},
 		"the user's .npmrc":             {environ: isNew, files: files{"~/.npmrc": "access=public"}},
 		"the settings of pnpm":          {environ: isNew, files: files{"pnpm-workspace.yaml": "access: public"}},
-		"a release that has begun":      {environ: isNew, isSpent: true},
+		"a release that has begun":      {environ: isNew, isSpent: true, wantRefusal: "run the command again with npm_config_access=restricted"},
 		"a private index":               {environ: isNew, files: files{"package.json": publishing("registry", house)}},
 		"a listed package":              {environ: []string{`SAYS={"versions": ["0.9.0"]}`}},
 		"hidden from the proposing job": {environ: isNew, hasRelease: true, isProposed: true},

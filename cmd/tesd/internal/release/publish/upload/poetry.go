@@ -172,7 +172,8 @@ func (p poetry) search(ctx context.Context) (workspace.Offer, error) {
 	defer os.RemoveAll(dir)
 	// A source of the project is searched by name. The default index shows a pre-release only for an exact requirement.
 	args := []string{"poetry", "search", "--directory", dir, "--no-cache", "--no-ansi", p.Name, pypi.CanonPackageName(p.Name), p.Name + "==" + p.Version}
-	table, err := p.query(ctx, command{dir: p.Dir, args: args, withStderr: true})
+	anyAge := []string{"POETRY_SOLVER_MIN_RELEASE_AGE=0"} // that setting hides young versions
+	table, err := p.query(ctx, command{dir: p.Dir, args: args, env: anyAge, withStderr: true})
 	var versions []string
 	for line := range strings.Lines(table) {
 		row := strings.Fields(line) // name, version, source and description

@@ -137,6 +137,20 @@ func TestFlagsThatUploadsNeed(t *testing.T) {
 	}
 }
 
+// TestPoetryNamesYoungVersions checks that solver.min-release-age hides no taken version. The fake
+// Poetry finds the version only without that setting.
+func TestPoetryNamesYoungVersions(t *testing.T) {
+	writeFile(t, useFakeManagers(t), "poetry", `#!/bin/sh
+case "$1 $POETRY_SOLVER_MIN_RELEASE_AGE" in "search 0") echo 'a 1.0.0 PyPI' ;; search*) echo 'No matching packages' ;; esac
+`)
+	b := checkoutCase{flags: []string{"public"}}.open(t, files{"pyproject.toml": withPoetry, "poetry.toml": "solver.min-release-age = 7"})
+	must(t, b.Locate(t.Context()))
+
+	if got := b.LookUp(t.Context())[0]; !got.IsComplete() {
+		t.Errorf("got %+v, want a version that is taken", got)
+	}
+}
+
 // TestCargoNamesYoungVersions checks that a minimum age in the user's settings hides no version.
 // The fake Cargo acts as version 1.100 does with global-min-publish-age.
 func TestCargoNamesYoungVersions(t *testing.T) {

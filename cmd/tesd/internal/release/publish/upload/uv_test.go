@@ -123,6 +123,18 @@ echo 'there is no version of a==1.0.0' >&2; exit 1
 	}
 }
 
+// TestOldUVIsRefused checks that a uv which cannot show young versions gives no answer.
+func TestOldUVIsRefused(t *testing.T) {
+	writeFile(t, useFakeManagers(t), "uv", `#!/bin/sh
+case "$*" in *--exclude-newer-package=a=false*) echo "invalid value 'a=false'" >&2; exit 2; esac
+echo 'there is no version of a==1.0.0' >&2; exit 1
+`)
+	b := checkoutCase{flags: []string{"public"}}.open(t, files{"pyproject.toml": pyproject})
+	must(t, b.Locate(t.Context()))
+
+	wantError(t, b.LookUp(t.Context())[0].Err, "tesd needs uv 0.9.25 or later")
+}
+
 // TestRealUVFindsExcludedVersion checks that the real uv accepts the settings of a look-up, and
 // finds a version that the user's constraints exclude.
 func TestRealUVFindsExcludedVersion(t *testing.T) {
