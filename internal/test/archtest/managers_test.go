@@ -39,6 +39,24 @@ func TestManagersStayAtHome(t *testing.T) {
 	}
 }
 
+// TestStepsStayOutOfHomes checks that no home, and no file that homes share, knows the batch. There,
+// a step could name a package manager unnoticed.
+func TestStepsStayOutOfHomes(t *testing.T) {
+	fset, packages := sources(t)
+	owners := append(managersIn(packages[tool+"/workspace"]), "node", "python")
+	for _, file := range packages[tool+"/publish/upload"] {
+		base := strings.TrimSuffix(path.Base(fset.Position(file.Pos()).Filename), ".go")
+		if owner, _, _ := strings.Cut(base, "_"); !slices.Contains(owners, owner) {
+			continue
+		}
+		for node := range ast.Preorder(file) {
+			if name, ok := node.(*ast.Ident); ok && name.Name == "Batch" {
+				t.Errorf("%s uses the batch; move that step out, and let it ask the manager", fset.Position(node.Pos()))
+			}
+		}
+	}
+}
+
 // managersIn returns the names in the rows of workspace.Managers.
 func managersIn(files []*ast.File) (names []string) {
 	for _, file := range files {

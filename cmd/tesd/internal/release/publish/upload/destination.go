@@ -1,6 +1,7 @@
 package upload
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -35,6 +36,43 @@ func (b *Batch) Locate(ctx context.Context) error {
 		return err
 	}
 	return b.destinationError(ctx, b.artifacts())
+}
+
+// LocatePlain is like [Batch.Locate] for the uploads with a plain command. It accepts a package
+// without a statement, and one whose command chooses the index by itself.
+func (c *Checkout) LocatePlain(ctx context.Context, uploads []OwnUpload, s State) error {
+	uploads = slices.DeleteFunc(slices.Clone(uploads), func(u OwnUpload) bool { return !u.leavesIndexOpen() })
+	if len(uploads) == 0 {
+		return nil
+	}
+	tree := c.newWorkTree()
+	if err := tree.add(ctx, "."); err != nil {
+		return err
+	}
+	b := &Batch{State: s, checkout: c}
+	var refused []*artifact
+	var locator plainLocator
+	for _, u := range uploads {
+		usual, err := c.manager(u.Artifact)
+		if err == nil && !s.isSpent() { // a file that cannot be read may have the statement
+			err = usual.checkSettings()
+		}
+		if err != nil {
+			return err
+		}
+		a := &artifact{Artifact: u.Artifact, manager: usual, pkg: &Package{}}
+		a.statements = c.statementsOf(a, func(file string) bool { return tree.tracked[file] })
+		if len(a.statements) == 0 && len(c.OtherIndexes) == 0 {
+			continue
+		}
+		var isChosen bool
+		a.manager, a.destination, isChosen = locator.locate(ctx, c, u)
+		a.refusal = b.checkStated(a)
+		if a.refusal != nil && !errors.Is(a.refusal, errUnconfirmed) && !isChosen {
+			refused = append(refused, a)
+		}
+	}
+	return cmp.Or(context.Cause(ctx), b.destinationError(ctx, refused))
 }
 
 // locateOthers is like [Batch.Locate] for those of some artifacts that are outside the batch.

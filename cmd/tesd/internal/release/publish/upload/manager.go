@@ -36,7 +36,8 @@ type home struct {
 }
 
 // A manager is the package manager of one artifact. It gives answers, and the steps decide what
-// follows from them. It can also be a [stager], a [groupPacker], a [groupViewer] or a [repacker].
+// follows from them. It can also be a [stager], a [signer], a [tagger], a [repacker], a
+// [groupPacker] or a [groupViewer].
 //
 // A manager embeds [target], either directly or through what its ecosystem shares.
 type manager interface {
@@ -57,6 +58,7 @@ type manager interface {
 	checkSettings() error
 
 	// guardLogin returns an error if a request would give that index the login of another one.
+	// It has no default, so that each home must say why its logins are safe.
 	guardLogin(ctx context.Context, to index) error
 
 	// secretVariable returns the variable whose token the upload would send to that index, or "".
@@ -136,8 +138,6 @@ type target struct {
 }
 
 func (t target) tool() string { return t.facts.Name }
-
-func (target) guardLogin(context.Context, index) error { return nil }
 
 func (target) rejection(context.Context, index, func() bool) string { return "" }
 

@@ -3,7 +3,6 @@ package upload
 import (
 	"cmp"
 	"context"
-	"errors"
 	"os/exec"
 	"path"
 	"slices"
@@ -84,50 +83,28 @@ func targetOf(call, dir string, a workspace.Artifact) string {
 // leavesIndexOpen reports whether the command is plain, and npm gets the settings that tesd sees.
 func (u OwnUpload) leavesIndexOpen() bool {
 	call := u.Command.plainCall(u.Artifact)
-	return u.Ecosystem == workspace.NPM && call != "" && !matches(`(?i):registry|(user|global)config|prefix|scope[ =]|\bHOME=`, call)
+	if u.Ecosystem != workspace.NPM || call == "" || matches(`(?i):registry|(user|global)config|prefix|scope[ =]|\bHOME=`, call) {
+		return false
+	}
+	_, err := exec.LookPath("npm") // a job that only proposes may lack it
+	return err == nil
 }
 
-// LocatePlain is like [Batch.Locate] for the uploads with a plain command. It accepts a package
-// without a statement, and one whose command chooses the index by itself.
-func (c *Checkout) LocatePlain(ctx context.Context, uploads []OwnUpload, s State) error {
-	uploads = slices.DeleteFunc(slices.Clone(uploads), func(u OwnUpload) bool { return !u.leavesIndexOpen() })
-	if _, err := exec.LookPath("npm"); err != nil || len(uploads) == 0 { // a job that only proposes may lack npm
-		return nil
+// A plainLocator asks npm where plain commands upload.
+type plainLocator struct {
+	bare string // the first folder without settings of its own, which answers for all of them
+}
+
+// locate returns npm for an upload, and the index of its settings. isChosen reports whether the
+// command names an index that replaces that one.
+func (l *plainLocator) locate(ctx context.Context, c *Checkout, u OwnUpload) (_ manager, x index, isChosen bool) {
+	n := npmHome().open(target{c, u.Artifact, workspace.Manager{Name: "npm"}}).(npm)
+	dir := n.settingsDir()
+	if !c.has(dir, ".npmrc") {
+		l.bare = cmp.Or(l.bare, dir)
+		dir = l.bare
 	}
-	tree := c.newWorkTree()
-	if err := tree.add(ctx, "."); err != nil {
-		return err
-	}
-	b := &Batch{State: s, checkout: c}
-	var refused []*artifact
-	bare := "" // the first folder without settings of its own, which answers for all of them
-	for _, u := range uploads {
-		usual, err := c.manager(u.Artifact)
-		if err == nil && !s.isSpent() { // a file that cannot be read may have the statement
-			err = usual.checkSettings()
-		}
-		if err != nil {
-			return err
-		}
-		a := &artifact{Artifact: u.Artifact, manager: usual, pkg: &Package{}}
-		a.statements = c.statementsOf(a, func(file string) bool { return tree.tracked[file] })
-		if len(a.statements) == 0 && len(c.OtherIndexes) == 0 {
-			continue
-		}
-		n := npmHome().open(target{c, u.Artifact, workspace.Manager{Name: "npm"}}).(npm)
-		dir := n.settingsDir()
-		if !c.has(dir, ".npmrc") {
-			bare = cmp.Or(bare, dir)
-			dir = bare
-		}
-		a.manager, a.destination = n, n.indexOfNPM(ctx, command{dir: dir})
-		a.refusal = b.checkStated(a)
-		// The registry of a scope beats the flag --registry.
-		obeysFlag := a.destination.isGeneral || a.destination.isAt(n.ownRegistry())
-		isChosen := obeysFlag && matches(`(?i)--reg|registry=`, u.Command.plainCall(u.Artifact))
-		if a.refusal != nil && !errors.Is(a.refusal, errUnconfirmed) && !isChosen {
-			refused = append(refused, a)
-		}
-	}
-	return cmp.Or(context.Cause(ctx), b.destinationError(ctx, refused))
+	x = n.indexOfNPM(ctx, command{dir: dir})
+	obeysFlag := x.isGeneral || x.isAt(n.ownRegistry()) // the registry of a scope beats --registry
+	return n, x, obeysFlag && matches(`(?i)--reg|registry=`, u.Command.plainCall(u.Artifact))
 }

@@ -5,9 +5,8 @@ import (
 	"context"
 	"encoding/base64"
 	"encoding/json"
+	"regexp"
 	"strings"
-
-	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // nodeCannotSign is what the package managers and the public index say if they refuse provenance.
@@ -20,29 +19,40 @@ const (
 		withoutProvenance
 )
 
-// CheckProvenance returns an error if an upload asks for provenance, which this job cannot sign, or
-// which the public index would not accept from it. The error matches [ErrCredentials].
-func (b *Batch) CheckProvenance(ctx context.Context) error {
-	canSign, untrusted := b.checkout.signingJob()
-	if !canSign && b.Phase == Proposed { // the job that releases may get an ID token
-		return nil
-	}
-	var unsigned []*artifact
-	for _, a := range b.artifacts() {
-		m, isNode := a.manager.(nodeManager)
-		isDoomed := !canSign || untrusted != "" && a.destination.public
-		if isNode && isDoomed && !a.pkg.SkipsUpload && m.node().hasProvenance(ctx, a.destination) {
-			unsigned = append(unsigned, a)
-		}
-	}
-	switch names := phrase.AllOf(namesOf(unsigned)); {
-	case unsigned == nil:
-		return nil
-	case canSign:
-		return noCredentials("the uploads of %s would have provenance, which the public index does not accept from %s.\n%s", names, untrusted, withoutProvenance)
+func (p nodePackage) cannotSign(ctx context.Context, to index, isProposal bool) (problem signingProblem) {
+	canSign, untrusted := p.signingJob()
+	isPublic := to.public || to.addsProvenance // only the public index adds it, whichever address leads there
+	switch {
+	case !canSign && isProposal: // the job that releases may get an ID token
+		return problem
+	case !canSign:
+		problem = signingProblem{"the settings", "ask for provenance, which cannot be signed here.\n" + provenanceAdvice}
+	case untrusted != "" && to.public:
+		problem = signingProblem{"the uploads", "would have provenance, which the public index does not accept from " + untrusted + ".\n" + withoutProvenance}
+	case isPublic && p.namesOtherRepository():
+		problem = signingProblem{"the manifests", "name another repository than " + p.jobRepository() +
+			", so the public index would not accept their provenance.\n" +
+			`Set the field "repository" to the address of this one, in the same case. ` + withoutProvenance}
 	default:
-		return noCredentials("the settings of %s ask for provenance, which cannot be signed here.\n%s", names, provenanceAdvice)
+		return problem
 	}
+	if !p.hasProvenance(ctx, to) {
+		return signingProblem{}
+	}
+	return problem
+}
+
+// jobRepository returns the path of the repository whose job this is, such as acme/ui, or "".
+func (c *Checkout) jobRepository() string {
+	return cmp.Or(c.getenv("GITHUB_REPOSITORY"), c.getenv("CI_PROJECT_PATH"))
+}
+
+// namesOtherRepository reports whether the field "repository" is not that of the job. It can look
+// like github:acme/ui, git@HOST:acme/ui.git or https://HOST/acme/ui/tree/main/p/ui.
+func (p nodePackage) namesOtherRepository() bool {
+	address := cmp.Or(p.Manifest.Str("repository", "url"), p.Manifest.Str("repository"))
+	own := p.jobRepository()
+	return address != "" && own != "" && !matches(`(^|[:/])`+regexp.QuoteMeta(own)+`(\.git)?($|[/#])`, address)
 }
 
 // signingJob reports whether this job can sign provenance. If the job shows that the public index

@@ -286,3 +286,6 @@ func (p pnpm) keepGlobalConfig(ctx context.Context) ([]string, error) {
 func (p pnpm) finish(ctx context.Context, o Options) error {
 	return p.hooks().afterUpload(ctx, o)
 }
+
+// guardLogin returns nil, because pnpm keeps each login under the address of its registry.
+func (pnpm) guardLogin(context.Context, index) error { return nil }

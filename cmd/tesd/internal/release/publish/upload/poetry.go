@@ -266,3 +266,6 @@ func (p poetry) login(_ context.Context, x index) Login {
 	}
 	return l
 }
+
+// guardLogin returns nil, because Poetry keeps each login under the name of its repository.
+func (poetry) guardLogin(context.Context, index) error { return nil }

@@ -41,6 +41,11 @@ func TestProvenanceThatWouldBeRejected(t *testing.T) {
 		claims := base64.RawURLEncoding.EncodeToString([]byte(`{"runner_environment": "` + runner + `"}`))
 		return []string{"GITLAB_CI=true", "SIGSTORE_ID_TOKEN=e30." + claims + ".x", "CI_PROJECT_VISIBILITY=" + visibility}
 	}
+	const otherRepository = "the manifests of a name another repository than acme/a"
+	inAcme := onGitHub("GITHUB_REPOSITORY=acme/a")
+	in := func(address string) files {
+		return files{"package.json": `{"name": "a", "version": "1.0.0", "repository": {"url": "` + address + `"}, "publishConfig": {"provenance": true}}`}
+	}
 	event := t.TempDir()
 	writeFile(t, event, "private", `{"repository": {"visibility": "private"}}`)
 	for name, c := range map[string]checkoutCase{
@@ -57,6 +62,15 @@ func TestProvenanceThatWouldBeRejected(t *testing.T) {
 		"a released package":           {files: scoped, environ: onGitHub(released)},
 		"an index that says private":   {files: toHouse, environ: onGitHub(released, "ACCESS=private"), wantRefusal: needsAccess},
 		"an index that says public":    {files: toHouse, environ: onGitHub(released, "ACCESS=public")},
+
+		"another owner":          {files: in("git+https://forge.example/old/a.git"), environ: inAcme, wantRefusal: otherRepository},
+		"a longer name":          {files: in("https://forge.example/acme/a-js"), environ: inAcme, wantRefusal: otherRepository},
+		"another case":           {files: in("github:Acme/a"), environ: inAcme, wantRefusal: otherRepository},
+		"another one on GitLab":  {files: in("gitlab:old/a"), environ: append(onGitLab("gitlab-hosted", "public"), "CI_PROJECT_PATH=acme/a"), wantRefusal: otherRepository},
+		"another one without it": {files: in("old/a"), environ: append(slices.Clip(inAcme), "npm_config_provenance=false")},
+		"a short address":        {files: in("acme/a"), environ: inAcme},
+		"an SSH address":         {files: in("git@forge.example:acme/a.git"), environ: inAcme},
+		"the page of a folder":   {files: in("https://forge.example/acme/a/tree/main/p/a"), environ: inAcme},
 
 		"a runner of GitHub":            {files: plain, environ: onGitHub("RUNNER_ENVIRONMENT=github-hosted")},
 		"one's own on GitHub":           {files: plain, environ: onGitHub("RUNNER_ENVIRONMENT=self-hosted"), wantRefusal: "from a self-hosted runner"},

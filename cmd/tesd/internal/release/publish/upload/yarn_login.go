@@ -59,3 +59,6 @@ func (y yarn) login(ctx context.Context, to index) Login {
 	}
 	return l
 }
+
+// guardLogin returns nil, because the steps see a token for all hosts in [yarn.secretVariable].
+func (yarn) guardLogin(context.Context, index) error { return nil }
