@@ -152,3 +152,22 @@ func TestWheelHasItsPlugin(t *testing.T) {
 		tesd publish --index 127.0.0.1; cd ..; uv venv -q; uv pip install -q oak==1.0.1
 		.venv/bin/python -c 'from importlib.metadata import entry_points; entry_points(group="trees")["oak"].load()'`)
 }
+
+// TestPrivateCrateNamesItsRegistry checks that a crate cannot require its private sibling from the
+// public index, and that Cargo compiles it against that sibling after the advised change.
+func TestPrivateCrateNamesItsRegistry(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	m := realManagers()["cargo"]
+	m.project += `
+		mkdir -p twig/src; touch twig/src/lib.rs
+		printf '%s\n' '[package]' 'name = "twig"' 'version = "1.0.0"' 'edition = "2021"' > twig/Cargo.toml
+		printf '%s\n' '[workspace]' '[dependencies]' 'twig = {path = "twig", version = "1"}' >> Cargo.toml; cargo generate-lockfile`
+	p := m.start(t, "cargo", m.index(t))
+	const release = " --index 127.0.0.1 oak=minor twig=minor"
+
+	p.sh(inRepo+"refuse"+release, "oak@1.1.0 needs twig from the source", `add registry = "NAME"`)
+
+	p.sh(inRepo+`sed -i.ignored 's/version = "1"/&, registry = "local"/' Cargo.toml; rm Cargo.toml.ignored
+		git commit -qam 'fix: name the registry'; tesd publish`+release, "uploaded oak@1.1.0")
+}

@@ -327,3 +327,29 @@ func TestCompanions(t *testing.T) {
 		})
 	}
 }
+
+// TestCompanionsThatAreMembers checks the same for a member that names a platform, which no hook
+// can release.
+func TestCompanionsThatAreMembers(t *testing.T) {
+	const linux, group = `, "os": ["linux"]`, `- ["a", "b"]`
+	for name, c := range map[string]struct{ pin, platform, settings, want string }{
+		"left behind":      {pin: "1.0.0", platform: linux, want: group},
+		"pinned by pnpm":   {pin: "workspace:*", platform: linux, want: group},
+		"as advised":       {pin: "1.0.0", platform: linux, settings: "groups:\n  " + group},
+		"setting":          {pin: "1.0.0", platform: linux, settings: "packages: {a: {unchecked-dependencies: [b]}}"},
+		"range":            {pin: "^1.0.0", platform: linux},
+		"without platform": {pin: "1.0.0"},
+	} {
+		t.Run(name, func(t *testing.T) {
+			p := mustPlan(t, scenario{
+				packages: []string{"a 1.0.0", "b 1.0.0"},
+				settings: "tag: '{name}@{version}'\n" + c.settings, history: sinceTags("a@1.0.0 b@1.0.0", "a/x|fix: x"),
+				files: map[string]string{
+					"a/package.json": `{"name": "a", "version": "1.0.0", "scripts": {"prepare": "husky"}, "optionalDependencies": {"b": "` + c.pin + `"}}`,
+					"b/package.json": `{"name": "b", "version": "1.0.0"` + c.platform + "}",
+				},
+			})
+			checkRefusal(t, p.Refusals(), c.want)
+		})
+	}
+}

@@ -86,6 +86,7 @@ func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, 
 		moved:        make(map[*member]string),
 		follows:      make(map[*member]*Package),
 		texts:        make(map[manifest.Span]string),
+		movedNames:   make(map[manifest.Span][]string),
 		replacements: make(map[*manifest.File][]manifest.Replacement),
 		hasCopies:    make(map[*manifest.File]bool),
 		before:       make(map[*manifest.File][]*manifest.File),
@@ -135,6 +136,7 @@ func (w *Workspace) Edit(versions map[string]string, opts EditOptions) (*Edits, 
 	if !opts.OnlyCheck {
 		e.raiseLowBounds()
 	}
+	e.checkSharedRanges()
 	e.moveCopies(opts.Copies)
 	if !opts.OnlyCheck { // a problem with a lock file is only a note
 		e.updateLocks()
@@ -163,9 +165,10 @@ type editor struct {
 	errs         []error
 	checked      map[manifest.Span]bool
 	versions     map[string]string
-	moved        map[*member]string       // new versions that differ, as the member spells them
-	follows      map[*member]*Package     // members that are not released, but have a copy of the version of a package
-	texts        map[manifest.Span]string // new text of each replaced span
+	moved        map[*member]string         // new versions that differ, as the member spells them
+	follows      map[*member]*Package       // members that are not released, but have a copy of the version of a package
+	texts        map[manifest.Span]string   // new text of each replaced span
+	movedNames   map[manifest.Span][]string // the dependencies for which each range has moved
 	replacements map[*manifest.File][]manifest.Replacement
 	hasCopies    map[*manifest.File]bool
 	before       map[*manifest.File][]*manifest.File // the files that have ranges for the versions in a file
@@ -287,7 +290,21 @@ func (e *editor) setRange(d *Dependency, text string) {
 	for _, at := range append([]manifest.Span{d.at}, d.copies...) {
 		e.replace(at, strings.TrimSuffix(at.Text, d.Range)+text, d.On)
 	}
+	e.movedNames[d.at] = append(e.movedNames[d.at], d.name)
 	e.writeFirst(d.at.File, d.to)
+}
+
+// checkSharedRanges refuses to move a range that a YAML anchor also gives to a dependency which
+// must stay, as in "core: &both ^1.2.0" and "paint: *both".
+func (e *editor) checkSharedRanges() {
+	for _, m := range e.members {
+		for _, d := range m.declared {
+			if moved := e.movedNames[d.at]; moved != nil && !slices.Contains(moved, d.name) {
+				e.errs = append(e.errs, d.at.Errorf("cannot move the range of %s, because %s shares it through an anchor; write it out for each of them",
+					moved[0], d.name))
+			}
+		}
+	}
 }
 
 // writeFirst puts a file before those with the version of m. If a run is killed in between, the next one still sees

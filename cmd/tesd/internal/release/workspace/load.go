@@ -230,7 +230,9 @@ func (l *loader) resolve() {
 	for _, m := range l.members {
 		m.declared = append(m.declared, m.requires...)
 		m.requires = slices.DeleteFunc(m.requires, func(d *Dependency) bool {
-			if d.hasPath() {
+			if d.namesWorkspace {
+				d.to = l.index[memberKey{ecosystem: m.ecosystem, root: d.dir, name: m.canonical(d.name)}]
+			} else if d.hasPath() {
 				d.to = l.index[memberKey{ecosystem: m.ecosystem, dir: d.dir}]
 			} else if d.to = l.find(m.ecosystem, m.root, m.canonical(d.name)); d.to != nil && d.to.root != m.root {
 				d.remote = d.remote || m.outside || m.locked // m then gets a published version from the other workspace

@@ -29,17 +29,22 @@ func TestSources(t *testing.T) {
 		files files
 		want  string // the name and the key of each source
 	}{
-		"uv with git":          {python(needsTwig + fromGit), "twig-lib git"},
-		"uv with a URL":        {uvSource("{url = 'https://forge.example/twig.whl'}"), "twig-lib url"},
-		"uv with a wheel":      {uvSource("{path = 'vendor/twig.whl'}"), "twig-lib path"},
-		"uv with markers":      {uvSource("[{index = 'a', marker = 'x'}, {git = 'b', marker = 'y'}]"), "twig-lib git"},
-		"uv with an index":     {uvSource("{index = 'house'}"), ""},
-		"uv only for a group":  {uvSource("{git = 'b', group = 'dev'}"), ""},
-		"uv for an extra":      {python(project + "optional-dependencies.all = ['twig-lib']\n" + fromGit), "twig-lib git"},
-		"uv for development":   {python(project + "[dependency-groups]\ndev = ['twig-lib']\n" + fromGit), ""},
-		"uv for the build":     {python(project + "[build-system]\nrequires = ['twig-lib']\n" + fromGit), ""},
-		"uv in the root":       {files{"pyproject.toml": uvRoot + fromGit, "oak/pyproject.toml": needsTwig}, "twig-lib git"},
-		"a URL that is packed": {python(project + "dependencies = ['twig-lib @ git+https://forge.example/twig']\n"), ""},
+		"uv with git":                 {python(needsTwig + fromGit), "twig-lib git"},
+		"uv with a URL":               {uvSource("{url = 'https://forge.example/twig.whl'}"), "twig-lib url"},
+		"uv with a wheel":             {uvSource("{path = 'vendor/twig.whl'}"), "twig-lib path"},
+		"uv with markers":             {uvSource("[{index = 'a', marker = 'x'}, {git = 'b', marker = 'y'}]"), "twig-lib git"},
+		"uv with an index":            {uvSource("{index = 'house'}"), ""},
+		"uv only for a group":         {uvSource("{git = 'b', group = 'dev'}"), ""},
+		"uv for an extra":             {python(project + "optional-dependencies.all = ['twig-lib']\n" + fromGit), "twig-lib git"},
+		"uv for development":          {python(project + "[dependency-groups]\ndev = ['twig-lib']\n" + fromGit), ""},
+		"uv for the build":            {python(project + "[build-system]\nrequires = ['twig-lib']\n" + fromGit), ""},
+		"uv in the root":              {files{"pyproject.toml": uvRoot + fromGit, "oak/pyproject.toml": needsTwig}, "twig-lib git"},
+		"a URL that is packed":        {python(project + "dependencies = ['twig-lib @ git+https://forge.example/twig']\n"), ""},
+		"uv with a workspace outside": {uvSource("{workspace = '../lib'}"), "twig-lib workspace"},
+		"uv with a workspace inside": {files{
+			"pyproject.toml":     uvRoot + "[tool.uv.sources]\ntwig-lib = {workspace = '.'}",
+			"oak/pyproject.toml": needsTwig, "twig/pyproject.toml": pyTwig,
+		}, ""},
 		"uv with a member's path": {files{
 			"pyproject.toml":     uvRoot + "[tool.uv.sources]\ntwig-lib = {path = 'twig'}",
 			"oak/pyproject.toml": needsTwig, "twig/pyproject.toml": pyTwig,
@@ -59,7 +64,7 @@ func TestSources(t *testing.T) {
 		"a crate that is a member": {files{
 			"Cargo.toml": "workspace.members = ['oak', 'twig']", "oak/Cargo.toml": crate + pathCrate,
 			"twig/Cargo.toml": "package = {name = 'twig', version = '1.0.0'}",
-		}, ""},
+		}, "twig path member"},
 
 		"npm with a catalog":  {npm(`"peerDependencies": {"twig": "catalog:"}`), "twig twig"},
 		"npm with a path":     {npm(`"dependencies": {"twig": "file:../twig"}`), "twig twig"},
@@ -74,6 +79,9 @@ func TestSources(t *testing.T) {
 			var got []string
 			for _, s := range w.Sources(oak, oak.Artifacts("1.0.0")[0]) {
 				got = append(got, s.Name, s.At.Key.Text)
+				if s.Member != nil {
+					got = append(got, "member")
+				}
 			}
 
 			if strings.Join(got, " ") != c.want {
