@@ -8,13 +8,16 @@ import (
 	"io"
 	"io/fs"
 	"maps"
+	"os"
 	"path"
+	"path/filepath"
 	"slices"
 	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
+	"github.com/tesd/tesd/internal/text/phrase"
 	"golang.org/x/mod/zip"
 )
 
@@ -44,9 +47,17 @@ func checkEmbeds(ctx context.Context, repo *git.Repo, d *decision) (err error) {
 	if err != nil {
 		return err
 	}
+	pointers, err := repo.FilesWith(ctx, tree, lfsPointer, paths)
+	if err != nil {
+		return err
+	}
+	submodules, err := repo.Submodules(ctx)
+	if err != nil {
+		return err
+	}
 	sources, err := repo.FilesAt(ctx, tree, func(name string) bool {
 		isInRoot := slices.Contains(paths, path.Dir(name)) // such a file shows whether the module is a program
-		return path.Ext(name) == ".go" && (isInRoot || embedders[name])
+		return pointers[name] || path.Ext(name) == ".go" && (isInRoot || embedders[name])
 	})
 	if err != nil {
 		return err
@@ -54,21 +65,55 @@ func checkEmbeds(ctx context.Context, repo *git.Repo, d *decision) (err error) {
 	var problems []string
 	for _, r := range modules {
 		checked, _ := zip.CheckFiles(moduleFiles(repo.Root, r.Base.Dir, files))
-		for _, problem := range missingEmbeds(r.Base.ModulePath(), r.Base.Dir, checked.Valid, sources) {
+		lost := lostFiles(repo.Root, r.Base.Dir, checked, files, submodules, sources)
+		for _, problem := range missingEmbeds(r.Base.ModulePath(), r.Base.Dir, checked.Valid, lost, sources) {
 			problems = append(problems, fmt.Sprintf("  %s: %s\n", r, problem))
 		}
 	}
 	if problems == nil {
 		return nil
 	}
-	return fmt.Errorf("nobody could compile these versions, because their tags would lack what they embed:\n%s"+
-		"Commit the files, or let prepare write them where git does not ignore them. Go leaves out symbolic links, submodules and nested modules.\n"+
+	return fmt.Errorf("the tags of these versions would lack what they embed:\n%s"+
+		"Commit the files, or let prepare write them where git does not ignore them. "+
+		"Go leaves out symbolic links, submodules, nested modules, the folders below one named vendor, and what Git LFS stores.\n"+
 		"If nobody gets a module with Go, set packages.ID.private to true in %s", strings.Join(problems, ""), config.FileName)
 }
 
-// missingEmbeds describes the go:embed patterns that fail in a module. downloaded has the files that
-// its users get, by their paths from its folder, and sources has Go files by their full paths.
-func missingEmbeds(modulePath, root string, downloaded []string, sources map[string][]byte) (problems []string) {
+// lfsPointer starts what git has in place of a file that Git LFS stores.
+const lfsPointer = "version https://git-lfs."
+
+// lostFiles returns what go:embed finds in the checkout of the module in dir, but its users do not
+// get, by its path from dir. Links and nested modules are not embedded in the checkout either.
+func lostFiles(root, dir string, checked zip.CheckedFiles, files map[string]git.File, submodules []string, contents map[string][]byte) (lost []string) {
+	for _, name := range checked.Valid {
+		if bytes.HasPrefix(contents[path.Join(dir, name)], []byte(lfsPointer)) {
+			lost = append(lost, name)
+		}
+	}
+	for _, f := range checked.Omitted {
+		if !files[path.Join(dir, f.Path)].IsLink {
+			lost = append(lost, f.Path)
+		}
+	}
+	for _, name := range submodules {
+		if rest, isInside := strings.CutPrefix(name, dir+"/"); isInside || dir == "." {
+			lost = append(lost, rest)
+		}
+	}
+	return slices.DeleteFunc(lost, func(name string) bool {
+		for ; name != "."; name = path.Dir(name) {
+			if _, err := os.Stat(filepath.Join(root, dir, name, "go.mod")); err == nil {
+				return true
+			}
+		}
+		return false
+	})
+}
+
+// missingEmbeds describes the go:embed patterns that fail in a module, or reach one of the lost files.
+// downloaded has the files that its users get. Both are paths from its folder, and sources has Go
+// files by their full paths.
+func missingEmbeds(modulePath, root string, downloaded, lost []string, sources map[string][]byte) (problems []string) {
 	byDir := make(map[string][]fs.FileInfo)
 	for _, name := range downloaded {
 		if sources[path.Join(root, name)] != nil {
@@ -85,8 +130,12 @@ func missingEmbeds(modulePath, root string, downloaded []string, sources map[str
 				continue
 			}
 			for pattern, at := range p.EmbedPatternPos {
-				if !canEmbed(dir, pattern, downloaded) {
-					problems = append(problems, fmt.Sprintf("%s:%d embeds %s", at[0].Filename, at[0].Line, pattern))
+				problem := fmt.Sprintf("%s:%d embeds %s", at[0].Filename, at[0].Line, pattern)
+				reached := slices.DeleteFunc(slices.Clone(lost), func(name string) bool { return !canEmbed(dir, pattern, []string{name}) })
+				if len(reached) > 0 {
+					problems = append(problems, problem+", but users would not get "+phrase.List(reached))
+				} else if !canEmbed(dir, pattern, downloaded) {
+					problems = append(problems, problem)
 				}
 			}
 		}

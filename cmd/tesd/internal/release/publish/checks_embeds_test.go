@@ -54,7 +54,7 @@ func TestMissingEmbeds(t *testing.T) {
 				downloaded = append(downloaded, strings.TrimPrefix(name, "m/"))
 			}
 
-			got := missingEmbeds(cmp.Or(c.module, "example.test/m"), "m", downloaded, sources)
+			got := missingEmbeds(cmp.Or(c.module, "example.test/m"), "m", downloaded, nil, sources)
 
 			expect(t, strings.Join(got, "; "), c.want)
 		})
