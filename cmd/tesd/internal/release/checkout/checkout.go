@@ -67,6 +67,9 @@ func Open(ctx context.Context, o Options) (*Checkout, error) {
 		return nil, fmt.Errorf("%s: the file belongs in the root of the checkout, %s", c.Config.Path, c.Repo.Root)
 	default:
 		c.Root = c.Repo.Root
+		if o.Progress.OnTerminal() {
+			c.Repo.Terminal = o.Progress
+		}
 	}
 	if misnamed := config.MisnamedIn(c.Root); misnamed != nil && c.Config.Path == "" {
 		return nil, misnamed

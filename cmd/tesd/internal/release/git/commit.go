@@ -40,6 +40,11 @@ func (r *Repo) At(t time.Time) *Repo {
 	return r.with("GIT_AUTHOR_DATE="+date, "GIT_COMMITTER_DATE="+date)
 }
 
+// committing returns the repository for "git commit".
+func (r *Repo) committing() *Repo {
+	return r.withHooks("pre-commit", "prepare-commit-msg", "commit-msg", "post-commit", "post-rewrite")
+}
+
 // CommitAll commits the whole work tree and returns the new commit. Hooks run as usual. If a hook changes files and
 // fails, as formatters do, CommitAll tries once more with those changes.
 func (r *Repo) CommitAll(ctx context.Context, message string) (string, error) {
@@ -48,7 +53,7 @@ func (r *Repo) CommitAll(ctx context.Context, message string) (string, error) {
 		if _, err := r.run(ctx, "", "-c", "core.safecrlf=false", "add", "--all"); err != nil {
 			return err
 		}
-		_, err := r.run(ctx, message, "commit", "--quiet", "--allow-empty", "--cleanup=whitespace", "--file=-")
+		_, err := r.committing().run(ctx, message, "commit", "--quiet", "--allow-empty", "--cleanup=whitespace", "--file=-")
 		return err
 	}
 	err := commit()
@@ -71,7 +76,7 @@ func (r *Repo) Track(ctx context.Context, name string) error {
 
 // CommitNothing makes a commit with the tree of HEAD, whatever the work tree and the index have, and returns it.
 func (r *Repo) CommitNothing(ctx context.Context, message string) (string, error) {
-	if _, err := r.run(ctx, message, "commit", "--quiet", "--only", "--allow-empty", "--cleanup=whitespace", "--file=-"); err != nil {
+	if _, err := r.committing().run(ctx, message, "commit", "--quiet", "--only", "--allow-empty", "--cleanup=whitespace", "--file=-"); err != nil {
 		return "", err
 	}
 	return r.run(ctx, "", "rev-parse", "HEAD")
@@ -79,7 +84,7 @@ func (r *Repo) CommitNothing(ctx context.Context, message string) (string, error
 
 // Reword replaces the message of HEAD, without running the hooks again, and returns the new commit.
 func (r *Repo) Reword(ctx context.Context, message string) (string, error) {
-	if _, err := r.run(ctx, message, "commit", "--quiet", "--amend", "--allow-empty", "--no-verify", "--cleanup=whitespace", "--file=-"); err != nil {
+	if _, err := r.committing().run(ctx, message, "commit", "--quiet", "--amend", "--allow-empty", "--no-verify", "--cleanup=whitespace", "--file=-"); err != nil {
 		return "", err
 	}
 	return r.run(ctx, "", "rev-parse", "HEAD")

@@ -39,6 +39,11 @@ type Repo struct {
 	GitDir string // private to this work tree
 	Opened string // the directory that was given to [Open]; empty for the root
 
+	// Terminal, if set, shows the output of a command that runs a hook, which may ask a question.
+	Terminal io.Writer
+
+	hooksDir     string
+	runsHook     bool // see withHooks
 	shallowFile  string
 	env          []string
 	remote       string // its name
@@ -49,7 +54,7 @@ type Repo struct {
 // Open finds the work tree that contains dir. git runs with the environment env.
 func Open(ctx context.Context, dir string, env []string) (*Repo, error) {
 	probe := (&Repo{Root: dir, env: env}).with("LC_ALL=C")
-	out, err := probe.run(ctx, "", "rev-parse", "--show-prefix", "--show-toplevel", "--absolute-git-dir", "--git-path", "shallow")
+	out, err := probe.run(ctx, "", "rev-parse", "--show-prefix", "--show-toplevel", "--absolute-git-dir", "--git-path", "shallow", "--git-path", "hooks")
 	if err != nil {
 		if strings.Contains(err.Error(), "not a git repository") {
 			return nil, ErrNoRepository
@@ -60,14 +65,19 @@ func Open(ctx context.Context, dir string, env []string) (*Repo, error) {
 		return nil, err
 	}
 	paths := strings.Split(out, "\n")
-	if len(paths) != 4 {
+	if len(paths) != 5 {
 		return nil, fmt.Errorf("git rev-parse: unexpected output %q", out)
 	}
-	r := &Repo{Opened: paths[0], Root: filepath.Clean(paths[1]), GitDir: paths[2], shallowFile: paths[3], env: env, remote: DefaultRemote}
-	if !filepath.IsAbs(r.shallowFile) {
-		r.shallowFile = filepath.Join(dir, r.shallowFile)
+	absolute := func(name string) string {
+		if filepath.IsAbs(name) {
+			return name
+		}
+		return filepath.Join(dir, name)
 	}
-	return r, nil
+	return &Repo{
+		Opened: paths[0], Root: filepath.Clean(paths[1]), GitDir: paths[2],
+		shallowFile: absolute(paths[3]), hooksDir: absolute(paths[4]), env: env, remote: DefaultRemote,
+	}, nil
 }
 
 // with returns the repository with more variables in the environment of git.
@@ -78,6 +88,16 @@ func (r Repo) with(env ...string) *Repo {
 
 // inEnglish returns the repository with untranslated messages. Unlike LC_ALL, the variable leaves the encoding of hooks alone.
 func (r *Repo) inEnglish() *Repo { return r.with("LANGUAGE=en") }
+
+// withHooks returns the repository for a command that runs the named hooks. If none of them exists,
+// all output is git's own, which the caller explains.
+func (r Repo) withHooks(names ...string) *Repo {
+	r.runsHook = slices.ContainsFunc(names, func(name string) bool {
+		_, err := os.Stat(filepath.Join(r.hooksDir, name))
+		return err == nil
+	})
+	return &r
+}
 
 // Unattended returns the repository for reads that the caller may abandon. A partial clone fetches
 // what it lacks, and such a fetch must neither prompt on the terminal nor outlive the read.
@@ -109,7 +129,11 @@ func (r *Repo) stream(ctx context.Context, stdin string, args []string, read fun
 	var stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, "git", append(limits, args...)...)
 	cmd.Dir, cmd.Env = r.Root, r.with("GIT_OPTIONAL_LOCKS=0", "GIT_FLUSH=0").env
-	cmd.Stdin, cmd.Stderr = strings.NewReader(stdin), &stderr
+	shown := io.Discard
+	if r.runsHook && r.Terminal != nil {
+		shown = r.Terminal
+	}
+	cmd.Stdin, cmd.Stderr = strings.NewReader(stdin), io.MultiWriter(&stderr, shown)
 	cmd.Cancel = func() error { return cmd.Process.Signal(os.Interrupt) } // lets git remove its lock files
 	cmd.WaitDelay = 2 * time.Second
 	if r.unattended {
@@ -122,7 +146,7 @@ func (r *Repo) stream(ctx context.Context, stdin string, args []string, read fun
 	if err != nil {
 		return cmp.Or(ctx.Err(), fmt.Errorf("%w: %w", ErrFailed, err))
 	}
-	readErr := read(bufio.NewReaderSize(stdout, 64<<10))
+	readErr := read(bufio.NewReaderSize(io.TeeReader(stdout, shown), 64<<10))
 	stdout.Close()
 	if err := cmd.Wait(); err != nil && !errors.Is(err, exec.ErrWaitDelay) { // a hook may leave a daemon behind
 		return cmp.Or[error](ctx.Err(), &failure{subcommand(args), cmp.Or(plainText(stderr.String()), err.Error()), cmd.ProcessState.ExitCode()})

@@ -47,7 +47,7 @@ func (r *Repo) pushAndClassify(ctx context.Context, refspecs ...string) error {
 	trace.Close()
 	defer os.Remove(trace.Name())
 
-	traced := r.inEnglish().with("GIT_TRACE2_EVENT=" + trace.Name())
+	traced := r.withHooks("pre-push").inEnglish().with("GIT_TRACE2_EVENT=" + trace.Name())
 	out, err := traced.run(ctx, "", append([]string{"push", "--quiet", "--porcelain", "--no-follow-tags", r.remote}, refspecs...)...)
 	if err == nil {
 		return nil

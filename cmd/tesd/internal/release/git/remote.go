@@ -162,7 +162,7 @@ func (r *Repo) PushTags(ctx context.Context, names []string) error {
 
 // push adds the standard output to its error. With --quiet, only the hook pre-push writes there.
 func (r *Repo) push(ctx context.Context, refspecs ...string) error {
-	out, err := r.run(ctx, "", append([]string{"push", "--quiet", "--no-follow-tags", r.remote}, refspecs...)...)
+	out, err := r.withHooks("pre-push").run(ctx, "", append([]string{"push", "--quiet", "--no-follow-tags", r.remote}, refspecs...)...)
 	if out = plainText(out); err != nil && out != "" {
 		return fmt.Errorf("%w\nThe hook pre-push has printed:\n%s", err, out)
 	}
