@@ -111,13 +111,24 @@ func (in *inference) lastPublication(p *plan.Package) publication {
 	if in.isPublished(p) || in.Changesets != nil {
 		return found
 	}
-	candidates := []plan.Tag{in.Tags.ByName["v"+p.Version]}
+	candidates := []plan.Tag{in.unclaimedTag(p, "v"+p.Version)}
 	if !workspace.IsInitial(p.Version) {
-		candidates = append(candidates, in.Tags.ByName[p.Version], tag.Tag)
+		candidates = append(candidates, in.unclaimedTag(p, p.Version), tag.Tag)
 	}
 	start := cmp.Or(candidates...)
 	if start.Name == "" || in.releasedWithout(p, start.Commit) {
 		return found
 	}
 	return publication{commit: in.Ancestry.Get(start.Commit), evidence: fmt.Sprintf("The package has no tag of its own, but %s has its version.", start.Name)}
+}
+
+// unclaimedTag returns the tag of a name, unless it is a release of a package outside the group of p.
+func (in *inference) unclaimedTag(p *plan.Package, name string) plan.Tag {
+	hasName := func(tag plan.ReleaseTag) bool { return tag.Name == name }
+	for _, other := range in.Packages {
+		if other.VersionGroup != p.VersionGroup && slices.ContainsFunc(other.Tags, hasName) {
+			return plan.Tag{}
+		}
+	}
+	return in.Tags.ByName[name]
 }

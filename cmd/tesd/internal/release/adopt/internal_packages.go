@@ -37,7 +37,7 @@ func (in *inference) inferInternal(ctx context.Context, args []string) error {
 	for _, p := range candidates {
 		wasSkipped := files.existed(p, latest...) >= precedents
 		isHelperCrate := p.Private && p.Ecosystem == workspace.Cargo && len(private) > 1
-		looksLikeTool := len(latest) == precedents && (p.InAuxiliaryDir() || isHelperCrate)
+		looksLikeTool := len(latest) == precedents && (p.InAuxiliaryDir() || isHelperCrate) || p.IsHelper()
 		var evidence string
 		switch {
 		case in.Proposal[p.ID].To != "": // a pull request has planned its release
@@ -124,7 +124,7 @@ func (in *inference) looksInternal(p *plan.Package) bool {
 	case in.isPublished(p) && !workspace.IsInitial(p.Version):
 		return false
 	}
-	return p.LooksAuxiliary() || mayBeEnvironment(p)
+	return p.LooksAuxiliary() || p.IsHelper() || mayBeEnvironment(p)
 }
 
 // isRetired reports whether a test or a tool once had tags, but got none in the latest releases.

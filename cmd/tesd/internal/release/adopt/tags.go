@@ -70,6 +70,9 @@ func (in *inference) inferTags(ctx context.Context) (err error) {
 	if err := s.findPlainTags(ctx); err != nil {
 		return err
 	}
+	for _, p := range s.free {
+		s.dropFormerSeries(p)
+	}
 	formats, tags := s.formats(), make(map[string]plan.ReleaseTags)
 	for _, p := range in.Packages {
 		tags[p.ID] = p.Tags

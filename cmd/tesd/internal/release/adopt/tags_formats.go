@@ -23,7 +23,7 @@ func spelling(p *plan.Package) string {
 	return config.WholeVersion
 }
 
-// formats returns the format of each free package: that of its highest tag, or else its fallback.
+// formats returns the format of each free package: that of its newest release, or else its fallback.
 func (s *tagSearch) formats() fact[config.TagFormat] {
 	examples, users := make(map[string]string), make(map[string]*plan.Package)
 	f := fact[config.TagFormat]{
@@ -37,7 +37,7 @@ func (s *tagSearch) formats() fact[config.TagFormat] {
 	}
 	for _, p := range s.free {
 		prefix := s.fallback[p]
-		if tag := p.Tags.Highest(); tag.Name != "" {
+		if tag := s.newestTag(p); tag.Name != "" {
 			prefix, examples[p.ID] = tag.Prefix, tag.Name
 		}
 		if other := users[prefix]; other != nil && other.VersionGroup != p.VersionGroup { // two packages cannot have the same format
@@ -53,11 +53,38 @@ func (s *tagSearch) formats() fact[config.TagFormat] {
 	return f
 }
 
+// newestTag returns the highest tag of a package, unless HEAD contains both that and a later one of
+// another format.
+func (s *tagSearch) newestTag(p *plan.Package) plan.ReleaseTag {
+	newest := p.Tags.Highest()
+	for _, tag := range slices.Backward(p.Tags) {
+		at, best := s.Ancestry.Get(tag.Commit), s.Ancestry.Get(newest.Commit)
+		if tag.Prefix != newest.Prefix && at != nil && best != nil && !best.Follows(at) {
+			newest = tag
+		}
+	}
+	return newest
+}
+
+// dropFormerSeries removes the tags from before a package began again with lower versions, as after
+// a rename. Its manifest must confirm that, because one stray tag would look the same.
+func (s *tagSearch) dropFormerSeries(p *plan.Package) {
+	newest := s.newestTag(p)
+	isFormer := make(map[string]bool) // by prefix
+	for _, tag := range p.Tags {
+		isAbove := tag.Version.Compare(newest.Version) > 0 && tag.Version.Compare(declared(p)) > 0
+		if tag.Prefix != newest.Prefix && isAbove && !p.TagsOnly && declared(p).Compare(newest.Version) >= 0 {
+			isFormer[tag.Prefix] = true
+		}
+	}
+	p.Tags = filter(p.Tags, func(tag plan.ReleaseTag) bool { return !isFormer[tag.Prefix] })
+}
+
 func tagEvidence(example string) string {
 	if example == "" {
 		return "No tag has this format yet. If a package is already published, tag its last release or set its baseline, or old commits may count again."
 	}
-	return fmt.Sprintf("The highest release tag is %s.", example)
+	return fmt.Sprintf("The newest release tag is %s.", example)
 }
 
 // maxTemplates is how many formats are tried at the top level. Each try applies the settings to all packages.

@@ -98,6 +98,11 @@ func firstNumber(pattern lazyregexp.Regexp, text string) int {
 // WouldIgnore reports whether git would ignore a new file with this name. It runs git to find out.
 func (w *Workspace) WouldIgnore(name string) bool { return w.tree.hasIgnoreRule(name) }
 
+// LeavesOut reports whether "git add" would skip a file, which it does not if it already tracks it.
+func (w *Workspace) LeavesOut(name string) bool {
+	return w.tree.ignores(name) || w.Read(name) == nil && w.WouldIgnore(name)
+}
+
 // isLeftover reports whether a .changeset folder only exists because of ignored files such as
 // .DS_Store, which keep git from removing it.
 func (w *Workspace) isLeftover(dir string) bool {

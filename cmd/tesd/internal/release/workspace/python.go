@@ -140,6 +140,7 @@ func (p python) add(l *loader, dir, top string, root *manifest.Value) *member {
 	m := l.add(dir, top, cmp.Or(name, root).File, name)
 	project.member = m
 	m.private = project.isPrivate()
+	m.onlyScripts = !project.hasPackagingSettings() && !project.hasOwnModule()
 	m.unpackaged = !m.private && project.isUnpackaged()
 	if name != nil {
 		project.findVersion()
@@ -185,7 +186,7 @@ func (p *pythonProject) isPrivate() bool {
 func (p *pythonProject) isUnpackaged() bool {
 	top := p.loader.parse(path.Join(p.member.root, "pyproject.toml"), false)
 	workspace := cmp.Or(p.root.Get("tool", "uv", "workspace"), top.Get("tool", "uv", "workspace"))
-	return workspace != nil && !p.hasPackagingSettings() && !p.hasOwnModule()
+	return workspace != nil && p.member.onlyScripts
 }
 
 // findVirtualRoots marks the roots of uv workspaces that are not meant to be built. uv does build a

@@ -191,6 +191,7 @@ type member struct {
 	written     string // the version in its manifest, if that is a placeholder
 	tagFilter   string // the settings by which its build backend selects tags, if it reads any
 	private     bool
+	onlyScripts bool   // Python: nothing says what to build; see [Package.IsHelper]
 	unpackaged  bool   // see [pythonProject.isUnpackaged]
 	virtual     bool   // see [loader.findVirtualRoots]
 	outside     bool   // no part of the project's workspaces, such as an example; only its path dependencies count
@@ -284,6 +285,12 @@ func (p *Package) IsScaffolding() bool {
 	return false
 }
 
+// IsHelper reports whether a package is a Python project below the root that shows no sign of being
+// meant for a build, such as a folder of scripts in which somebody has run "uv init".
+func (p *Package) IsHelper() bool {
+	return p.Dir != "." && !slices.ContainsFunc(p.members, func(m *member) bool { return !m.onlyScripts })
+}
+
 // HasRetractions reports whether a Go module has withdrawn versions.
 func (p *Package) HasRetractions() bool {
 	return slices.ContainsFunc(p.members, func(m *member) bool { return m.retracted != nil })
@@ -292,7 +299,7 @@ func (p *Package) HasRetractions() bool {
 // InAuxiliaryDir reports whether a package is in a directory for tests, examples, documentation or build tools.
 func (p *Package) InAuxiliaryDir() bool {
 	top, _, _ := strings.Cut(p.Dir, "/")
-	return auxiliary(p.Dir) || slices.Contains([]string{"tools", "scripts", "ci", "documentation", "website", "site", "www"}, top)
+	return auxiliary(p.Dir) || slices.Contains([]string{"tools", "scripts", "ci", "documentation", "website", "site", "www"}, strings.TrimPrefix(top, "_"))
 }
 
 // LooksAuxiliary is like [Package.InAuxiliaryDir], but also goes by a part of the name, as in "systest" or "db-bench".
