@@ -77,7 +77,7 @@ func (w *ChangesetWriter) Undescribed(ctx context.Context) ([]string, error) {
 	return coverage.Undescribed, nil
 }
 
-// ParseArguments returns the lines for arguments such as ui=minor, with the full id of each
+// ParseArguments returns the lines for arguments such as ui=minor, with the full name of each
 // package. If a package is named twice, the higher level wins, as it does in a release.
 func (w *ChangesetWriter) ParseArguments(args []string) ([]intent.ChangesetLine, error) {
 	levels := make(map[*plan.Package]intent.Level)
@@ -102,7 +102,7 @@ func (w *ChangesetWriter) ParseArguments(args []string) ([]intent.ChangesetLine,
 	)
 	for _, p := range w.Project.Packages {
 		if level, ok := levels[p]; ok {
-			lines = append(lines, intent.ChangesetLine{Package: p.ID, Level: level})
+			lines = append(lines, intent.ChangesetLine{Package: w.Project.Workspace.NameInChangesets(p.Package), Level: level})
 			if p.Excluded {
 				excluded = append(excluded, p.ID)
 			}

@@ -200,7 +200,7 @@ func (p *Plan) restoredNotes() (files []workspace.FileEdit) {
 		news, hasNews := p.changes.News[r.Base.Package]
 		for _, n := range changelog.SortNotes(r.inherited) {
 			if folder := p.Bases.Changesets; folder != nil {
-				text := intent.ChangesetOf(r.EntityID, n)
+				text := intent.ChangesetOf(p.Bases.Workspace.NameInChangesets(r.Base.Package.Package), n)
 				digest := sha256.Sum256([]byte(r.NewVersion + text))
 				files = append(files, workspace.FileEdit{Path: fmt.Sprintf("%s/%x.md", folder.Dir, digest[:6]), New: []byte(text)})
 			} else if hasNews {

@@ -3,11 +3,14 @@ package plan
 import (
 	"cmp"
 	"errors"
+	"fmt"
 	"slices"
+	"strings"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/config"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/intent"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
+	"github.com/tesd/tesd/internal/text/phrase"
 	"github.com/tesd/tesd/internal/version"
 )
 
@@ -27,7 +30,7 @@ func (p *planner) chooseVersions() (err error) {
 		for _, member := range p.members(unfit.base.VersionGroup) {
 			p.held[member] = true
 		}
-		reasons = append(reasons, err)
+		reasons = append(reasons, p.withCauses(unfit))
 	}
 	if len(p.moves) == 0 {
 		return cmp.Or(err, errors.Join(reasons...))
@@ -36,6 +39,23 @@ func (p *planner) chooseVersions() (err error) {
 		p.Warnings.add("held back: %v", reason)
 	}
 	return nil
+}
+
+// withCauses adds the commits that ask for an unfit version, and a way out that needs no argument.
+func (p *planner) withCauses(unfit *unfitError) error {
+	var causes []string
+	for _, member := range p.members(unfit.base.VersionGroup) {
+		for _, i := range p.intents[member] {
+			if c := p.Ancestry.Get(i.Commit); c != nil && (i.Level == intent.Major || i.Exact != "") {
+				causes = append(causes, fmt.Sprintf("\n  %.7s %s", c.ID, c.Parsed().Title))
+			}
+		}
+	}
+	if causes == nil {
+		return unfit
+	}
+	return fmt.Errorf("%w.\nThese commits ask for it:%s\nTo overrule them without an argument, state the version:\n  %s -m 'Release-As: VERSION'",
+		unfit, strings.Join(sortedSet(causes), ""), emptyCommit+phrase.ShellQuote("chore("+unfit.base.ID+"): choose the version"))
 }
 
 // A solver spreads the moves of some packages to their groups and their dependents.

@@ -79,11 +79,23 @@ func (w *Workspace) Named(name string) *Package {
 	if p := w.byID[name]; p != nil {
 		return p
 	}
+	if m := w.index[memberKey{ecosystem: npm{}, name: name}]; m != nil {
+		return m.pkg
+	}
 	name = pypi.CanonPackageName(strings.TrimPrefix(name, Python+"/"))
 	if m := w.index[memberKey{ecosystem: python{}, name: name}]; m != nil {
 		return m.pkg
 	}
 	return nil
+}
+
+// NameInChangesets returns what a changeset calls a package. Changesets only knows the names in
+// package.json, whichever IDs the settings give.
+func (w *Workspace) NameInChangesets(p *Package) string {
+	if p.Ecosystem == NPM && w.Named(p.Name) == p {
+		return p.Name
+	}
+	return p.ID
 }
 
 // MemberNames returns the names in all manifests of the checkout, even in those that are not released.

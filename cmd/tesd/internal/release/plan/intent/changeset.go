@@ -180,6 +180,9 @@ func (s *Changeset) readFrontMatter(text string, offset int) {
 		return
 	}
 	for key, value := range yamlfile.Members(front) {
+		if key.Value == "_" && yamlfile.Resolve(value).Kind == yaml.MappingNode { // Changesets keeps metadata there
+			continue
+		}
 		scope := yamlfile.Resolve(value).Value
 		if level, ok := ParseLevel(scope); ok {
 			s.Lines = append(s.Lines, ChangesetLine{key.Value, level, offset + key.Line})
