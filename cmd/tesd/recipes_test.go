@@ -39,7 +39,8 @@ func openRecipe(t *testing.T, ecosystem string, index *indextest.Index) *project
 	return p
 }
 
-// refusesMistake commits a mistake of testdata/recipes.txtar, and checks that the recipe fails with a message and leaves no trace.
+// refusesMistake commits a mistake of testdata/recipes.txtar, and checks that the recipe fails with
+// a message and leaves no trace.
 func (p *project) refusesMistake(mistake, message string) {
 	p.tb.Helper()
 	p.sh(`sh -e ../`+mistake+`.sh; git add -A; git commit -qm 'feat: make a mistake'; before=$(git show-ref)
@@ -47,9 +48,10 @@ func (p *project) refusesMistake(mistake, message string) {
 		test "$before" = "$(git show-ref)"; git diff --exit-code HEAD`, message, " script (--", ") failed")
 }
 
-// TestBuildRecipes checks that the manual's recipe for each ecosystem stops a broken package, with the real
-// tools. Once the package is repaired, the same version is released. That is 1.1.0, because each mistake is
-// committed as a feature. A later release of one package must get its sibling from the index.
+// TestBuildRecipes checks that the manual's recipe for each ecosystem stops a broken package, with
+// the real tools. Once the package is repaired, the same version is released. That is 1.1.0,
+// because each mistake is committed as a feature. A later release of one package must get its
+// sibling from the index.
 func TestBuildRecipes(t *testing.T) {
 	testenv.SkipUnlessLong(t)
 	t.Parallel()

@@ -39,8 +39,8 @@ func TestManagersStayAtHome(t *testing.T) {
 	}
 }
 
-// TestStepsStayOutOfHomes checks that no home, and no file that homes share, knows the batch. There,
-// a step could name a package manager unnoticed.
+// TestStepsStayOutOfHomes checks that no home, and no file that homes share, knows the batch.
+// There, a step could name a package manager unnoticed.
 func TestStepsStayOutOfHomes(t *testing.T) {
 	fset, packages := sources(t)
 	owners := append(managersIn(packages[tool+"/workspace"]), "node", "python")

@@ -122,7 +122,8 @@ func (in *inference) lastPublication(p *plan.Package) publication {
 	return publication{commit: in.Ancestry.Get(start.Commit), evidence: fmt.Sprintf("The package has no tag of its own, but %s has its version.", start.Name)}
 }
 
-// unclaimedTag returns the tag of a name, unless it is a release of a package outside the group of p.
+// unclaimedTag returns the tag of a name, unless it is a release of a package outside the group of
+// p.
 func (in *inference) unclaimedTag(p *plan.Package, name string) plan.Tag {
 	hasName := func(tag plan.ReleaseTag) bool { return tag.Name == name }
 	for _, other := range in.Packages {

@@ -23,7 +23,8 @@ func spelling(p *plan.Package) string {
 	return config.WholeVersion
 }
 
-// formats returns the format of each free package: that of its newest release, or else its fallback.
+// formats returns the format of each free package: that of its newest release, or else its
+// fallback.
 func (s *tagSearch) formats() fact[config.TagFormat] {
 	examples, users := make(map[string]string), make(map[string]*plan.Package)
 	f := fact[config.TagFormat]{

@@ -110,9 +110,9 @@ func lostFiles(root, dir string, checked zip.CheckedFiles, files map[string]git.
 	})
 }
 
-// missingEmbeds describes the go:embed patterns that fail in a module, or reach one of the lost files.
-// downloaded has the files that its users get. Both are paths from its folder, and sources has Go
-// files by their full paths.
+// missingEmbeds describes the go:embed patterns that fail in a module, or reach one of the lost
+// files. downloaded has the files that its users get. Both are paths from its folder, and sources
+// has Go files by their full paths.
 func missingEmbeds(modulePath, root string, downloaded, lost []string, sources map[string][]byte) (problems []string) {
 	byDir := make(map[string][]fs.FileInfo)
 	for _, name := range downloaded {

@@ -30,7 +30,8 @@
 // These invariants hold wherever a run is killed:
 //
 //   - A command runs only on the tree that the cluster has for the release.
-//   - Every package is built, packed, inspected and tested before the remote or an index sees the release.
+//   - Every package is built, packed, inspected and tested before the remote or an index sees the
+//     release.
 //   - A version is freed only if neither the remote nor an index can have seen it.
 //   - A tag is created only for a released version, names the tree that was uploaded, and never moves.
 //   - Only the changes made during a run are ever discarded, and those that tesd has not written are kept as copies.

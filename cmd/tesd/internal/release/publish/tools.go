@@ -78,8 +78,8 @@ func (c commands) prepare(ctx context.Context) checkout.Prepare {
 	}
 }
 
-// buildAndPack gives the manifests that keep a placeholder their real versions, runs the build script, lets the uploader
-// pack and inspect the packages, and runs the test script.
+// buildAndPack gives the manifests that keep a placeholder their real versions, runs the build
+// script, lets the uploader pack and inspect the packages, and runs the test script.
 func (c commands) buildAndPack(ctx context.Context, loan *checkout.Loan) (_ []upload.Archive, err error) {
 	if c.isDryRun {
 		if c.prepared, err = c.checkout.Repo.Untracked(ctx); err != nil {

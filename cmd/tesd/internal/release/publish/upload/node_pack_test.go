@@ -2,8 +2,8 @@ package upload_test
 
 import "testing"
 
-// TestPackageBuiltElsewhere checks that the sources are refused if the build has written the package
-// to an ignored folder, but not because of any other manifest there.
+// TestPackageBuiltElsewhere checks that the sources are refused if the build has written the
+// package to an ignored folder, but not because of any other manifest there.
 func TestPackageBuiltElsewhere(t *testing.T) {
 	const refusal = "the build has written this package to "
 	unpacked := []string{"out/package.json", "out/libs/a/package.json", ".cache/package.json"}

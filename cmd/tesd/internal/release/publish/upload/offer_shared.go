@@ -9,8 +9,8 @@ import (
 )
 
 // Starting a package manager can take longer than a look-up, so one call asks for several packages.
-// That may only save time: [Batch.offerOf] asks again for each package that has no clear answer, and
-// only that question can fail.
+// That may only save time: [Batch.offerOf] asks again for each package that has no clear answer,
+// and only that question can fail.
 
 // namesPerCall limits a shared call, because it sends its requests one after the other.
 const namesPerCall = 10

@@ -24,9 +24,9 @@ func (b *Batch) repackers() []*artifact {
 	})
 }
 
-// CheckUnchanged returns an error if a script, such as a test or a hook of git, has left a file since
-// [Batch.Pack] that a [repacker] would upload uninspected. It only asks those whose folder has gained
-// an untracked file.
+// CheckUnchanged returns an error if a script, such as a test or a hook of git, has left a file
+// since [Batch.Pack] that a [repacker] would upload uninspected. It only asks those whose folder
+// has gained an untracked file.
 func (b *Batch) CheckUnchanged(ctx context.Context) error {
 	now, err := b.listUntracked(ctx)
 	errs := []error{err}

@@ -162,9 +162,9 @@ func patternsFor(file string, selections []selection, rules []string) (patterns 
 }
 
 // folderFor returns the folder of a file that git ignores as a whole, or else the file. A rule that
-// spells out a folder counts even if git tracks something there, such as a .gitkeep. Git also lists a
-// folder that merely has no other files today, but then it lists those too. For a file that git does
-// not list, it returns the folder without tracked files.
+// spells out a folder counts even if git tracks something there, such as a .gitkeep. Git also lists
+// a folder that merely has no other files today, but then it lists those too. For a file that git
+// does not list, it returns the folder without tracked files.
 func (t *workTree) folderFor(file string, rules []string) string {
 	if topmostIn(t.ignored, file) == "" {
 		return t.topUntracked(file)
