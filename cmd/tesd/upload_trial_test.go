@@ -80,3 +80,19 @@ func TestScriptSeesTheUpload(t *testing.T) {
 		})
 	}
 }
+
+// TestFileLeftInBuiltFolder checks that Yarn, which packs again, does not upload what a test has
+// added to an ignored folder. To find out, it runs its hook, which must get the release's variables.
+func TestFileLeftInBuiltFolder(t *testing.T) {
+	testenv.SkipUnlessLong(t)
+	t.Parallel()
+	m := realManagers()["yarn"]
+	m.project += `
+		echo 'test -n "$TESD_VERSION" && mkdir -p ignored && touch ignored/a.js' > build.sh
+		npm pkg set scripts.prepack='sh build.sh' 'files[]=ignored'`
+	p := m.start(t, "yarn", m.index(t))
+	p.env = append(p.env, "TESD_INDEX=127.0.0.1")
+
+	p.sh(inRepo+"refuse --test 'echo secret > ignored/.env'; rm ignored/.env", "since tesd inspected it: ignored/.env.")
+	p.sh(inRepo+"tesd publish --test 'touch ignored.log'", "uploaded oak@1.0.1 with yarn")
+}

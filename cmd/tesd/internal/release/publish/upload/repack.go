@@ -4,16 +4,18 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
+	"os"
+	"path"
 	"slices"
 
+	"github.com/bmatcuk/doublestar/v4"
 	"github.com/tesd/tesd/internal/text/phrase"
 )
 
 // A repacker is a [manager] that cannot upload an archive, and so packs the work tree again.
 type repacker interface {
-	// listAgain returns the files that it would pack now.
-	listAgain(ctx context.Context) ([]string, error)
+	// listAgain returns the files that it would pack now. Hooks are started with run.
+	listAgain(ctx context.Context, run runFunc) ([]string, error)
 }
 
 // repackers returns the artifacts that a [repacker] has yet to upload.
@@ -38,7 +40,7 @@ func (b *Batch) CheckUnchanged(ctx context.Context) error {
 		if !slices.ContainsFunc(now, isGained) {
 			continue
 		}
-		if err := checkNoNewFiles(ctx, a.manager.(repacker), a.inspected); err != nil {
+		if err := checkNoNewFiles(ctx, a.manager.(repacker), b.packed.forPackage(a.pkg).run, a.inspected); err != nil {
 			errs = append(errs, fmt.Errorf("cannot upload %s: %w", a.pkg, err))
 		}
 	}
@@ -46,8 +48,8 @@ func (b *Batch) CheckUnchanged(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// listUntracked returns the files and folders that git does not track, sorted. Only a [repacker]
-// needs them, so it returns nil without one.
+// listUntracked returns the files and folders that git does not track, sorted. It only looks into the
+// ignored folders from which something is packed. Without a [repacker], it returns nil.
 func (b *Batch) listUntracked(ctx context.Context) ([]string, error) {
 	if len(b.repackers()) == 0 {
 		return nil, nil
@@ -57,12 +59,27 @@ func (b *Batch) listUntracked(ctx context.Context) ([]string, error) {
 		return nil, err
 	}
 	names, err := tree.repos[0].Untracked(ctx)
-	return distinct(slices.AppendSeq(names, maps.Keys(tree.ignored))), err
+	packedFrom := make(map[string]bool)
+	for _, a := range b.repackers() {
+		for _, name := range a.inspected {
+			packedFrom[topmostIn(tree.ignored, path.Join(a.Dir, name))] = true
+		}
+	}
+	for top := range tree.ignored {
+		names = append(names, top)
+		if packedFrom[top] {
+			below, _ := doublestar.Glob(os.DirFS(tree.path(top)), "**", doublestar.WithNoFollow()) // the pattern is valid
+			for _, name := range below {
+				names = append(names, path.Join(top, name))
+			}
+		}
+	}
+	return distinct(names), err
 }
 
 // checkNoNewFiles returns an error if a package manager would pack more than the inspected files.
-func checkNoNewFiles(ctx context.Context, m repacker, inspected []string) error {
-	names, err := m.listAgain(ctx)
+func checkNoNewFiles(ctx context.Context, m repacker, run runFunc, inspected []string) error {
+	names, err := m.listAgain(ctx, run)
 	added := slices.DeleteFunc(names, func(name string) bool { return slices.Contains(inspected, name) })
 	if err != nil || len(added) == 0 {
 		return err
