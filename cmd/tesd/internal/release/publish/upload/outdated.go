@@ -11,6 +11,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/tesd/tesd/cmd/tesd/internal/lazyregexp"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/publish/upload/archive"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
 	"github.com/tesd/tesd/internal/text/phrase"
@@ -56,7 +57,7 @@ func (i *inspection) ignoredFiles(dir string) map[string]archive.Digest {
 			switch {
 			case topmostIn(i.tree.ignored, file) == "", isAbsent(i.tree.path(file)):
 			case workspace.IsFromPackageManager(i.artifact.Ecosystem, name):
-			case document.MatchString(path.Base(name)):
+			case isProse(name):
 				documents[name] = digest
 			default:
 				code[name] = digest
@@ -68,6 +69,12 @@ func (i *inspection) ignoredFiles(dir string) map[string]archive.Digest {
 	}
 	return code
 }
+
+// isProse reports whether a file looks like a text for people, such as README.zh-CN.md or
+// LICENSE-BSD. That is wider than [document], which lets a file into an archive.
+func isProse(name string) bool { return prose.MatchString(path.Base(name)) }
+
+var prose = lazyregexp.New(`(?i)\.(md|markdown|rst|adoc)$|^[\w-]*(readme|licen[cs]e|copying|notice|authors|changelog|changes|history)[\w-]*([.\d]*|.*\.txt)$`)
 
 // unbuiltRefusal is the refusal of files that may be outdated. The output of another job looks just
 // like an old one, so only the user can tell them apart.

@@ -51,8 +51,13 @@ func TestOnlyWritingIsBuilding(t *testing.T) {
 		hook func(*batch)
 		want string
 	}{
-		"the hook does nothing":    {hook: func(*batch) {}, want: outdated},
-		"it copies a README":       {hook: func(b *batch) { b.writeInYear(2022, "a/README.md") }, want: outdated},
+		"the hook does nothing": {hook: func(*batch) {}, want: outdated},
+		"it copies a README":    {hook: func(b *batch) { b.writeInYear(2022, "a/README.md") }, want: outdated},
+		"it copies other texts": {hook: func(b *batch) {
+			b.writeInYear(2022, "a/dist/README.zh-CN.md")
+			b.writeInYear(2022, "a/dist/LICENSE-BSD")
+		}, want: outdated},
+		"it builds history.js":     {hook: func(b *batch) { b.writeInYear(2022, "a/dist/history.js") }},
 		"it makes a program":       {hook: func(b *batch) { must(b.t, os.Chmod(filepath.Join(b.root, "a/dist/a.js"), 0o755)) }, want: outdated},
 		"it restores from a cache": {hook: func(b *batch) { b.writeInYear(2019, "a/dist/a.js") }},
 		"it copies only a README": {hook: func(b *batch) {
