@@ -248,6 +248,8 @@ func TestModulesOfPrograms(t *testing.T) {
 		{name: "code in the data folder", entryPoints: program, file: "kelp-1.0.0.data/purelib/kelp.py", want: ""},
 		{name: "an unrelated dependency", entryPoints: program, requirement: reef, file: "kelp/py.typed", want: noCode + "kelp"},
 		{name: "a dependency with that name", entryPoints: programIn("sea_weed.cli"), requirement: "Requires-Dist: Py.Sea-Weed[a]>=1\n", file: "kelp.py"},
+		{name: "a name with py", entryPoints: programIn("yaml"), requirement: "Requires-Dist: PyYAML\n", file: "kelp.py"},
+		{name: "a part of a word", entryPoints: programIn("cli"), requirement: "Requires-Dist: click\n", file: "kelp.py", want: noCode + "cli"},
 		{name: "an extra with that name", entryPoints: programIn("weed"), requirement: "Requires-Dist: reef[weed]\n", file: "kelp.py", want: noCode + "weed"},
 		{name: "an unchecked dependency", entryPoints: programIn("polyp"), requirement: "Requires-Dist: coral-kit\n", file: "kelp.py"},
 		{name: "the unchecked host of a plugin", entryPoints: "[host.plugins]\nkelp = host.base:Plugin", file: "kelp.py"},
