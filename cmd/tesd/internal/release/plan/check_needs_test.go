@@ -338,6 +338,7 @@ func TestCompanionsThatAreMembers(t *testing.T) {
 		"as advised":       {pin: "1.0.0", platform: linux, settings: "groups:\n  " + group},
 		"setting":          {pin: "1.0.0", platform: linux, settings: "packages: {a: {unchecked-dependencies: [b]}}"},
 		"range":            {pin: "^1.0.0", platform: linux},
+		"any version":      {pin: "*", platform: linux},
 		"without platform": {pin: "1.0.0"},
 	} {
 		t.Run(name, func(t *testing.T) {
