@@ -82,6 +82,30 @@ func TestWhatAStatementCovers(t *testing.T) {
 	})
 }
 
+// TestProposalCoversOnlyEarlierChangesets checks that a lowered version does not answer the break of
+// a sibling whose changeset has come later.
+func TestProposalCoversOnlyEarlierChangesets(t *testing.T) {
+	const changeset = "---\nb: major\n---\nx\n"
+	lowered := func(name string, old plan.OldFiles, refusal string) scenario {
+		return scenario{
+			name: name, packages: []string{"a 1.0.1", "b 1.0.0"}, settings: "tag: '{name}@{version}'",
+			files: map[string]string{".changeset/x.md": changeset}, history: sinceTags("a@1.0.0 b@1.0.0", "a/x|fix: x", "b/x|fix: y"),
+			proposal: plan.Proposal{"a": {From: "1.0.0", To: "2.0.0", Commit: commitID(1)}},
+			want:     "a@1.0.1 b@2.0.0", refusal: refusal,
+			adjustChanges: func(bases *plan.Bases, c *plan.Changes) {
+				c.ReadOld = func([]string) (plan.OldFiles, error) { return old, nil }
+				c.FindBreaks = func(map[*plan.Base]version.Version, []*plan.Release) ([]plan.Break, error) {
+					return []plan.Break{{Base: bases.Of(bases.Package("a")), Sibling: bases.Of(bases.Package("b")), Sign: "it exports b"}}, nil
+				}
+			},
+		}
+	}
+	checkPlans(t, []scenario{
+		lowered("earlier", plan.OldFiles{commitID(1) + ":.changeset/x.md": []byte(changeset)}, ""),
+		lowered("later", nil, "it exports b"),
+	})
+}
+
 // TestCommitOfAProposal checks that a proposal records its commit if it can become a statement.
 func TestCommitOfAProposal(t *testing.T) {
 	fix, raised := sinceTags("v1.0.0", "a/x|fix: x", "a/y|fix: y"), []string{"a 1.0.1"}

@@ -11,22 +11,28 @@ import (
 // Release-As, or the one for which a pull request was proposed whose version a person has chosen.
 
 // covers reports whether a statement answers a sign of a break. It does if it contains the sign,
-// because its author cannot have weighed any other. old has its copy of the sign's file.
+// because its author cannot have weighed any other. old has its copies of the signs' files.
 func (p *Plan) covers(statement string, found Break, old OldFiles) bool {
 	a := &p.Bases.Ancestry
 	if c := a.Get(statement); c == nil || a.between(found.commits, c) != nil {
 		return false
 	}
-	content, exists := old[statement+":"+found.File]
-	return found.IsIn == nil || exists && found.IsIn(content)
+	return !slices.ContainsFunc(found.withCauses(), func(sign Break) bool {
+		content, exists := old[statement+":"+sign.File]
+		return sign.IsIn != nil && !(exists && sign.IsIn(content))
+	})
 }
+
+func (found Break) withCauses() []Break { return append([]Break{found}, found.causes...) }
 
 // withoutCovered returns the signs that none of the statements about their packages covers.
 func (p *Plan) withoutCovered(breaks []Break) (_ []Break, err error) {
 	var names []string
 	for _, found := range breaks {
 		for _, statement := range p.statements(found) {
-			names = append(names, statement+":"+found.File)
+			for _, sign := range found.withCauses() {
+				names = append(names, statement+":"+sign.File)
+			}
 		}
 	}
 	names = slices.DeleteFunc(sortedSet(names), func(name string) bool { return strings.HasSuffix(name, ":") })
