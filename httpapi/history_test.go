@@ -83,7 +83,7 @@ func TestJumpOutlivesTheHistory(t *testing.T) {
 	for path, want := range map[string]bool{
 		"/version/compare?from=app@1.0.0&to=app@1.1.0": true,
 		"/version/compare?from=app@1.1.0&to=app@1.5.0": false,
-		"/version/history":                             false,
+		"/version/history": false,
 	} {
 		if r := h.get(path); r.status != 200 || strings.Contains(r.body, `"jumps"`) != want {
 			t.Errorf("%s: got %d %s, want a jump: %v", path, r.status, r.body, want)
