@@ -89,10 +89,11 @@ func TestFileLeftInBuiltFolder(t *testing.T) {
 	m := realManagers()["yarn"]
 	m.project += `
 		echo 'test -n "$TESD_VERSION" && mkdir -p ignored && touch ignored/a.js' > build.sh
-		npm pkg set scripts.prepack='sh build.sh' 'files[]=ignored'`
+		npm pkg set scripts.prepack='sh build.sh' 'files[]=ignored' 'files[]=ignored-empty'; mkdir ignored-empty`
 	p := m.start(t, "yarn", m.index(t))
 	p.env = append(p.env, "TESD_INDEX=127.0.0.1")
 
 	p.sh(inRepo+"refuse --test 'echo secret > ignored/.env'; rm ignored/.env", "since tesd inspected it: ignored/.env.")
+	p.sh(inRepo+"refuse --test 'touch ignored-empty/a'; rm ignored-empty/a", "since tesd inspected it: ignored-empty/a.")
 	p.sh(inRepo+"tesd publish --test 'touch ignored.log'", "uploaded oak@1.0.1 with yarn")
 }

@@ -71,10 +71,12 @@ func (i *inspection) ignoredFiles(dir string) map[string]archive.Digest {
 }
 
 // isProse reports whether a file looks like a text for people, such as README.zh-CN.md or
-// LICENSE-BSD. That is wider than [document], which lets a file into an archive.
-func isProse(name string) bool { return prose.MatchString(path.Base(name)) }
+// COPYING.LIB. That is wider than [document], which lets a file into an archive.
+func isProse(name string) bool {
+	return document.MatchString(path.Base(name)) || prose.MatchString(path.Base(name))
+}
 
-var prose = lazyregexp.New(`(?i)\.(md|markdown|rst|adoc)$|^[\w-]*(readme|licen[cs]e|copying|notice|authors|changelog|changes|history)[\w-]*([.\d]*|.*\.txt)$`)
+var prose = lazyregexp.New(`(?i:\.(md|markdown|rst|adoc))$|^[A-Z_-]*(README|LICEN[CS]E|COPYING|NOTICE|AUTHORS)[^.]*(\.[A-Z\d.-]+|.*\.txt)?$`)
 
 // unbuiltRefusal is the refusal of files that may be outdated. The output of another job looks just
 // like an old one, so only the user can tell them apart.

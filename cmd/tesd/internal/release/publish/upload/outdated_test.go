@@ -56,10 +56,12 @@ func TestOnlyWritingIsBuilding(t *testing.T) {
 		"it copies other texts": {hook: func(b *batch) {
 			b.writeInYear(2022, "a/dist/README.zh-CN.md")
 			b.writeInYear(2022, "a/dist/LICENSE-BSD")
+			b.writeInYear(2022, "a/dist/COPYING.LIB")
 		}, want: outdated},
-		"it builds history.js":     {hook: func(b *batch) { b.writeInYear(2022, "a/dist/history.js") }},
-		"it makes a program":       {hook: func(b *batch) { must(b.t, os.Chmod(filepath.Join(b.root, "a/dist/a.js"), 0o755)) }, want: outdated},
-		"it restores from a cache": {hook: func(b *batch) { b.writeInYear(2019, "a/dist/a.js") }},
+		"it builds license-checker": {hook: func(b *batch) { b.writeInYear(2022, "a/dist/license-checker") }},
+		"it builds history.js":      {hook: func(b *batch) { b.writeInYear(2022, "a/dist/history.js") }},
+		"it makes a program":        {hook: func(b *batch) { must(b.t, os.Chmod(filepath.Join(b.root, "a/dist/a.js"), 0o755)) }, want: outdated},
+		"it restores from a cache":  {hook: func(b *batch) { b.writeInYear(2019, "a/dist/a.js") }},
 		"it copies only a README": {hook: func(b *batch) {
 			must(b.t, os.RemoveAll(filepath.Join(b.root, "a/dist")))
 			b.writeInYear(2022, "a/README.md")

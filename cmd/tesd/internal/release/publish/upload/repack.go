@@ -48,8 +48,8 @@ func (b *Batch) CheckUnchanged(ctx context.Context) error {
 	return errors.Join(errs...)
 }
 
-// listUntracked returns the files and folders that git does not track, sorted. It only looks into the
-// ignored folders from which something is packed. Without a [repacker], it returns nil.
+// listUntracked returns the files and folders that git does not track, sorted. It leaves out what is
+// in the large folders of package managers, unless they are packed. Without a [repacker], it is nil.
 func (b *Batch) listUntracked(ctx context.Context) ([]string, error) {
 	if len(b.repackers()) == 0 {
 		return nil, nil
@@ -67,7 +67,7 @@ func (b *Batch) listUntracked(ctx context.Context) ([]string, error) {
 	}
 	for top := range tree.ignored {
 		names = append(names, top)
-		if packedFrom[top] {
+		if packedFrom[top] || !slices.Contains([]string{"node_modules", ".yarn", ".venv", "target"}, path.Base(top)) {
 			below, _ := doublestar.Glob(os.DirFS(tree.path(top)), "**", doublestar.WithNoFollow()) // the pattern is valid
 			for _, name := range below {
 				names = append(names, path.Join(top, name))
