@@ -100,7 +100,14 @@ func TestProposalCoversOnlyEarlierChangesets(t *testing.T) {
 			},
 		}
 	}
+	grouped := lowered("later, for its group", nil, "it exports b")
+	grouped.packages = append(grouped.packages, "c 1.0.0")
+	grouped.settings += "\ngroups: [[b, c]]"
+	grouped.files = map[string]string{".changeset/x.md": "---\nc: major\n---\nx\n"}
+	grouped.want = "a@1.0.1 b@2.0.0 c@2.0.0"
+	grouped.history = sinceTags("a@1.0.0 b@1.0.0 c@1.0.0", "a/x|fix: x", "b/x|fix: y")
 	checkPlans(t, []scenario{
+		grouped,
 		lowered("earlier", plan.OldFiles{commitID(1) + ":.changeset/x.md": []byte(changeset)}, ""),
 		lowered("later", nil, "it exports b"),
 	})
