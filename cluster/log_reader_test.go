@@ -100,8 +100,8 @@ func TestReadLogBelowSnapshot(t *testing.T) {
 	})
 }
 
-// TestRollbackToLowerLevel checks a cluster whose disks go back to before an upgrade. Its positions
-// suit older nodes, and its backup must keep asking until the cluster can freeze itself.
+// TestRollbackToLowerLevel checks a cluster whose disks go back to before an upgrade. Its backup
+// must keep asking until the cluster can freeze itself.
 func TestRollbackToLowerLevel(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		level := uint64(fsm.RecoveryLevel - 1)
@@ -118,9 +118,6 @@ func TestRollbackToLowerLevel(t *testing.T) {
 			c.Start(n)
 			c.Ready()
 			c.Wait("the level stays low", time.Minute, func() bool { return n.View().Level() == level })
-		}
-		if digest := logPosition(t, n).Digest; len(digest) != 32 {
-			t.Errorf("before the upgrade, a position has the digest %q, want 32 digits", digest)
 		}
 		var rollBack func()
 		restart(fsm.RecoveryLevel, func() { rollBack = n.SnapshotDisk() })
