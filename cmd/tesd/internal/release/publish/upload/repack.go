@@ -67,7 +67,7 @@ func (b *Batch) listUntracked(ctx context.Context) ([]string, error) {
 	}
 	for top := range tree.ignored {
 		names = append(names, top)
-		if packedFrom[top] || !slices.Contains([]string{"node_modules", ".yarn", ".venv", "target"}, path.Base(top)) {
+		if packedFrom[top] || !slices.Contains([]string{"node_modules", ".venv", "target"}, path.Base(top)) {
 			below, _ := doublestar.Glob(os.DirFS(tree.path(top)), "**", doublestar.WithNoFollow()) // the pattern is valid
 			for _, name := range below {
 				names = append(names, path.Join(top, name))
