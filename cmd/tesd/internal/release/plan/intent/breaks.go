@@ -183,7 +183,8 @@ func linesBelow(line string, rest []string) (below []string) {
 	}
 	for _, next := range rest {
 		rank := headingRank(next)
-		if indent(next) < margin || rank > 0 && (own == 0 || rank <= own) || trailer.MatchString(next) {
+		startsNextSection := rank > 0 && (own == 0 || rank <= own)
+		if indent(next) < margin || startsNextSection || trailer.MatchString(next) {
 			break
 		}
 		if !headingMark.MatchString(next) {
