@@ -2,7 +2,7 @@
 name: tesd
 
 x-tesd: &tesd
-  image: localhost/tesd:0.14.0
+  image: localhost/tesd:0.15.0
   restart: unless-stopped
   stop_grace_period: 90s # a node that stops first replaces a damaged snapshot
   read_only: true
@@ -61,7 +61,7 @@ services:
     volumes: ["./ca.crt:/etc/tesd/ca.crt:ro", "backup:/var/lib/tesd"] # not "certs", which has the private keys
   # Creates the certificates. Only this service mounts the volume with ca.key.
   cert:
-    image: localhost/tesd:0.14.0
+    image: localhost/tesd:0.15.0
     profiles: [setup]
     entrypoint: [tesd, cert]
     working_dir: /var/lib/tesd

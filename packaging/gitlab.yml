@@ -119,7 +119,7 @@ spec:
       if [ -n "${TESD_DOWNLOADS:-}" ] || ! command -v tesd > /dev/null; then
         bin=$(mktemp -d)
         export PATH="$bin:$PATH" TESD_DOWNLOADS="${TESD_DOWNLOADS:?must be the URL of your downloads of tesd}"
-        curl -fsSL -o "$bin/install.sh" "$TESD_DOWNLOADS/v${TESD_RELEASE:-0.14.0}/install.sh"
+        curl -fsSL -o "$bin/install.sh" "$TESD_DOWNLOADS/v${TESD_RELEASE:-0.15.0}/install.sh"
         sh "$bin/install.sh" "$bin"
       fi
     - |

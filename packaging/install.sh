@@ -4,12 +4,12 @@
 # Usage: install.sh [DIR]    default /usr/local/bin
 #
 # Variables:
-#   TESD_RELEASE    the release; default 0.14.0
+#   TESD_RELEASE    the release; default 0.15.0
 #   TESD_DOWNLOADS  the URL that has a folder for each release, such as v1.2.3
 set -eu
 
 dir=${1:-/usr/local/bin}
-release=${TESD_RELEASE:-0.14.0}
+release=${TESD_RELEASE:-0.15.0}
 from=${TESD_DOWNLOADS:?must be the URL of your downloads of tesd}/v$release
 
 fail() { printf 'install.sh: %s\n' "$1" >&2; exit 1; }

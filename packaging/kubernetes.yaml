@@ -49,7 +49,7 @@ spec:
       terminationGracePeriodSeconds: 90 # a node that stops first replaces a damaged snapshot
       containers:
         - name: tesd
-          image: localhost/tesd:0.14.0
+          image: localhost/tesd:0.15.0
           env:
             - name: TESD_NODE_ID
               valueFrom: {fieldRef: {fieldPath: metadata.name}}
@@ -112,7 +112,7 @@ spec:
         seccompProfile: {type: RuntimeDefault}
       containers:
         - name: backup
-          image: localhost/tesd:0.14.0
+          image: localhost/tesd:0.15.0
           args: [backup, --follow, /var/lib/tesd]
           env:
             - {name: TESD_ENDPOINTS, value: "https://tesd-0.tesd:8001,https://tesd-1.tesd:8001,https://tesd-2.tesd:8001"}

@@ -11,7 +11,7 @@ import (
 
 // releaseVersion is the newest release in CHANGELOG.md, and "tesd publish" writes it. Builds of later commits have the same
 // version and another revision.
-const releaseVersion = "0.14.0"
+const releaseVersion = "0.15.0"
 
 // build describes how the binary was built.
 type build struct {
