@@ -47,17 +47,19 @@ func checkLinks(t *testing.T, root string) {
 	}
 }
 
-// TestIndex checks that the index of the manual links to each page.
+// TestIndex checks that an index links to each page. The decisions have one of their own.
 func TestIndex(t *testing.T) {
-	index := prose(t, "../../docs/README.md")
 	pages, _ := filepath.Glob("../../docs/*/*.md")
 	if len(pages) == 0 {
 		t.Fatal("the manual has no pages")
 	}
 	for _, page := range pages {
-		name := strings.TrimPrefix(filepath.ToSlash(page), "../../docs/")
-		if !strings.Contains(index, "]("+name) {
-			t.Errorf("docs/README.md does not link to %s", name)
+		index, name := "docs/README.md", strings.TrimPrefix(filepath.ToSlash(page), "../../docs/")
+		if decision, ok := strings.CutPrefix(name, "decisions/"); ok && decision != "README.md" {
+			index, name = "docs/decisions/README.md", decision
+		}
+		if !strings.Contains(prose(t, "../../"+index), "]("+name) {
+			t.Errorf("%s does not link to %s", index, name)
 		}
 	}
 }
