@@ -82,16 +82,22 @@ func (bs *Bases) FindWork(forks map[string]Fork) (w *Work, err error) {
 
 // findMissed finds the released commits that an unreleased one lacks, because its branch forked
 // before them. They count for nothing, but one of them can have moved the folder that it changes.
+// Both must have come with the same import, or with none: an imported commit lacks the whole
+// history of this repository, whose moves do not concern it.
 func (w *Work) findMissed() {
 	var forks []*cutoff
+	byImport := make(map[*Import][]*cutoff)
 	for _, c := range w.commits {
 		if parent := w.ancestry.firstParent(c.Commit); parent != nil && w.byCommit[parent] == nil {
-			forks = append(forks, &cutoff{commits: []*Commit{parent}})
+			fork := &cutoff{commits: []*Commit{parent}}
+			forks = append(forks, fork)
+			byImport[c.imported] = append(byImport[c.imported], fork)
 		}
 	}
 	w.missed = make(map[*Commit]bool)
-	w.ancestry.walk(forks, func(c *Commit, _ func(*cutoff) bool) {
-		if w.byCommit[c] == nil && len(c.Parents) == 1 && !c.Truncated {
+	w.ancestry.walk(forks, func(c *Commit, isAfter func(*cutoff) bool) {
+		isReleasedChange := w.byCommit[c] == nil && len(c.Parents) == 1 && !c.Truncated
+		if isReleasedChange && slices.ContainsFunc(byImport[c.imported], isAfter) {
 			w.missed[c] = true
 		}
 	})
