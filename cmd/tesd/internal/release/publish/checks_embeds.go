@@ -114,6 +114,8 @@ func lostFiles(root, dir string, checked zip.CheckedFiles, files map[string]git.
 // files. downloaded has the files that its users get. Both are paths from its folder, and sources
 // has Go files by their full paths.
 func missingEmbeds(modulePath, root string, downloaded, lost []string, sources map[string][]byte) (problems []string) {
+	downloaded = slices.Sorted(slices.Values(downloaded))
+	lost = slices.Sorted(slices.Values(lost))
 	byDir := make(map[string][]fs.FileInfo)
 	for _, name := range downloaded {
 		if sources[path.Join(root, name)] != nil {
@@ -121,6 +123,7 @@ func missingEmbeds(modulePath, root string, downloaded, lost []string, sources m
 			byDir[path.Dir(name)] = append(byDir[path.Dir(name)], info)
 		}
 	}
+	isChecked := make(map[string]bool)
 	for dir, files := range byDir {
 		for _, p := range importForUsers(path.Join(root, dir), files, sources) {
 			if p.IsCommand() && dir == "." {
@@ -131,16 +134,21 @@ func missingEmbeds(modulePath, root string, downloaded, lost []string, sources m
 			}
 			for pattern, at := range p.EmbedPatternPos {
 				problem := fmt.Sprintf("%s:%d embeds %s", at[0].Filename, at[0].Line, pattern)
-				reached := slices.DeleteFunc(slices.Clone(lost), func(name string) bool { return !canEmbed(dir, pattern, []string{name}) })
-				if len(reached) > 0 {
+				if isChecked[problem] { // for another platform
+					continue
+				}
+				isChecked[problem] = true
+				isMissed := func(name string) bool { return !canEmbed(dir, pattern, []string{name}) }
+				if reached := slices.DeleteFunc(mayMatch(dir, pattern, lost), isMissed); len(reached) > 0 {
 					problems = append(problems, problem+", but users would not get "+phrase.List(reached))
-				} else if !canEmbed(dir, pattern, downloaded) {
+				} else if !canEmbed(dir, pattern, mayMatch(dir, pattern, downloaded)) {
 					problems = append(problems, problem)
 				}
 			}
 		}
 	}
-	return slices.Compact(slices.Sorted(slices.Values(problems)))
+	slices.Sort(problems)
+	return problems
 }
 
 // importForUsers reads a package as Go does on each of the usual platforms, without build tags.
@@ -160,16 +168,28 @@ func importForUsers(dir string, files []fs.FileInfo, sources map[string][]byte) 
 	return packages
 }
 
-// canEmbed reports whether a pattern of the package in dir has a match among the files, and whether
-// each folder that it matches has a file to embed. Without "all:", a folder's hidden files do not count.
+// mayMatch returns those of some sorted files that start as a pattern of the package in dir does,
+// up to its first wildcard. A library can have thousands of patterns and of files.
+func mayMatch(dir, pattern string, sorted []string) (files []string) {
+	start := strings.TrimPrefix(pattern, "all:")
+	if i := strings.IndexAny(start, `*?[\`); i >= 0 {
+		start = start[:i]
+	}
+	start = strings.TrimPrefix(dir+"/", "./") + start
+	for i, _ := slices.BinarySearch(sorted, start); i < len(sorted) && strings.HasPrefix(sorted[i], start); i++ {
+		files = append(files, sorted[i])
+	}
+	return files
+}
+
+// canEmbed reports whether a pattern has a match among some files below its package in dir, and
+// whether each folder that it matches has a file to embed. Without "all:", a folder's hidden files
+// do not count.
 func canEmbed(dir, pattern string, files []string) bool {
 	glob, takesHidden := strings.CutPrefix(pattern, "all:")
 	hasFile := make(map[string]bool) // by match
 	for _, name := range files {
-		name, isInside := strings.CutPrefix(name, dir+"/")
-		if !isInside && dir != "." {
-			continue
-		}
+		name = strings.TrimPrefix(name, dir+"/")
 		for isHidden := false; name != "."; name = path.Dir(name) {
 			if isMatch, _ := path.Match(glob, name); isMatch {
 				hasFile[name] = hasFile[name] || takesHidden || !isHidden

@@ -23,6 +23,8 @@ func TestMissingEmbeds(t *testing.T) {
 		{name: "present", pattern: "a.txt", others: "web/a.txt"},
 		{name: "one of two", pattern: `"a b.txt" c.txt`, others: "web/c.txt", want: "m/web/web.go:3 embeds a b.txt"},
 		{name: "glob", pattern: "*/*.txt", others: "web/dist/a.txt"},
+		{name: "glob in a name", pattern: "d?st/[ab].txt", others: "web/a web/dist/b.txt web/e"},
+		{name: "in a folder with a longer name", pattern: "a.txt", others: "web/a.txt.old webs/a.txt", want: "m/web/web.go:3 embeds a.txt"},
 		{name: "folder", pattern: "dist", others: "web/dist/js/a.js"},
 		{name: "folder with hidden files", pattern: "dist", others: "web/dist/.keep web/dist/_x/a", want: "m/web/web.go:3 embeds dist"},
 		{name: "all of such a folder", pattern: "all:dist", others: "web/dist/.keep"},
@@ -57,6 +59,22 @@ func TestMissingEmbeds(t *testing.T) {
 			got := missingEmbeds(cmp.Or(c.module, "example.test/m"), "m", downloaded, nil, sources)
 
 			expect(t, strings.Join(got, "; "), c.want)
+		})
+	}
+}
+
+// TestMayMatch checks that a pattern is only compared with the files that start as it does.
+func TestMayMatch(t *testing.T) {
+	files := []string{"a.svg", "ui/a.svg", "ui/svg/a.svg", "ui/svg/b.svg", "ui2/a.svg"}
+	for _, c := range []struct{ dir, pattern, want string }{
+		{dir: ".", pattern: "a.svg", want: "a.svg"},
+		{dir: "ui", pattern: "svg/b.svg", want: "ui/svg/b.svg"},
+		{dir: "ui", pattern: "all:svg", want: "ui/svg/a.svg ui/svg/b.svg"},
+		{dir: "ui", pattern: "*.svg", want: "ui/a.svg ui/svg/a.svg ui/svg/b.svg"},
+		{dir: "ui", pattern: "z", want: ""},
+	} {
+		t.Run(c.pattern, func(t *testing.T) {
+			expect(t, strings.Join(mayMatch(c.dir, c.pattern, files), " "), c.want)
 		})
 	}
 }
