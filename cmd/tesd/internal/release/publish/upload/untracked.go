@@ -1,6 +1,7 @@
 package upload
 
 import (
+	"maps"
 	"path"
 	"path/filepath"
 	"slices"
@@ -20,10 +21,15 @@ import (
 // checkout.
 func (i *inspection) unnamedFiles(s selection) (unnamed []string) {
 	t := i.tree
-	var named, tracked []string
-	for _, entry := range s.named {
-		named = append(named, path.Join(s.dir, entry))
+	generated, named := pathsIn(".", t.Generated), pathsIn(s.dir, s.named)
+	leadsToNamed := maps.Clone(named)
+	for entry := range named {
+		folders := foldersUp(entry)
+		for _, dir := range folders[:len(folders)-1] { // without the root
+			leadsToNamed[dir] = true
+		}
 	}
+	var tracked []string
 	originals := make(map[archive.Digest]bool)
 	untracked := make(map[string]archive.Digest)
 	for _, contents := range i.contents {
@@ -44,14 +50,13 @@ func (i *inspection) unnamedFiles(s selection) (unnamed []string) {
 		if source := t.resolve(file); strings.HasPrefix(name, "node_modules/") && !strings.Contains(source, "node_modules") && filepath.IsLocal(source) {
 			file = source
 		}
-		top := t.topUntracked(file)
 		switch {
-		case hasPath(named, file), hasPath(t.Generated, file):
+		case named[file], generated[file]:
 		case isEnvFile(file):
 			unnamed = append(unnamed, file)
 		case workspace.IsFromPackageManager(i.artifact.Ecosystem, name) && file == path.Join(s.dir, name):
 		case document.MatchString(name) && isAbsent(t.path(file)): // hooks often lend the package a README
-		case slices.ContainsFunc(named, func(entry string) bool { return strings.HasPrefix(entry+"/", top+"/") }):
+		case leadsToNamed[t.topUntracked(file)]:
 		case isGenerated(file, t.Generated...):
 		case !declaresOneOf(file, tracked) && !originals[digest] && !t.documentDigests()[digest]:
 			unnamed = append(unnamed, file)
@@ -60,9 +65,13 @@ func (i *inspection) unnamedFiles(s selection) (unnamed []string) {
 	return unnamed
 }
 
-// hasPath reports whether one of some entries is the exact path of a file.
-func hasPath(entries []string, file string) bool {
-	return slices.ContainsFunc(entries, func(entry string) bool { return path.Join(".", entry) == file })
+// pathsIn returns the set of some entries as exact paths in a folder.
+func pathsIn(dir string, entries []string) map[string]bool {
+	paths := make(map[string]bool)
+	for _, entry := range entries {
+		paths[path.Join(dir, entry)] = true
+	}
+	return paths
 }
 
 // topmostIn returns the highest of a file and its folders that a set has, or "".

@@ -95,7 +95,9 @@ func (b *Batch) entriesFor(t *workTree, artifacts []*artifact, built []string) (
 	}
 	isForeign := func(file string) bool { return !t.isTracked(file) && !b.isBuilt(t, file) }
 	tried := make(map[string]bool)
+	var exact []string // these cover no other file, so none is compared with them
 	for _, file := range built {
+		tried[entryFor(file)] = true // it is the last resort below
 		rules := t.rulesAbove(file)
 		for _, entry := range append(patternsFor(file, selections, rules), entryFor(t.folderFor(file, rules))) {
 			if tried[entry] || !isGenerated(file, entry) || isGenerated(file, entries...) {
@@ -109,10 +111,10 @@ func (b *Batch) entriesFor(t *workTree, artifacts []*artifact, built []string) (
 			}
 		}
 		if !isGenerated(file, entries...) {
-			entries = append(entries, entryFor(file))
+			exact = append(exact, entryFor(file))
 		}
 	}
-	return entries
+	return append(entries, exact...)
 }
 
 // entryFor returns the entry that matches only one path, even if that is gen/[id].js.

@@ -22,7 +22,8 @@ func (b *Batch) checkKeys(i *inspection, dir string) error {
 			}
 		}
 	}
-	isStated := func(file string) bool { return hasPath(i.tree.Generated, file) }
+	generated := pathsIn(".", i.tree.Generated)
+	isStated := func(file string) bool { return generated[file] }
 	maps.DeleteFunc(files, func(_ string, paths []string) bool { return slices.ContainsFunc(paths, isStated) })
 	var refused []string
 	for key, paths := range files {
