@@ -10,6 +10,8 @@ import (
 	"slices"
 
 	"github.com/tesd/tesd/cmd/tesd/internal/release/checkout"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/git"
+	"github.com/tesd/tesd/cmd/tesd/internal/release/manifest"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/plan/changelog"
 	"github.com/tesd/tesd/cmd/tesd/internal/release/workspace"
@@ -22,19 +24,23 @@ type reader struct {
 	planned map[checkout.Section][]changelog.Note // the notes that the plan has for those packages
 	logs    map[page]changelog.Log                // the changelogs of the work tree that have been read
 
-	commit   string            // whose manifests were read last
-	folder   *os.Root          // has copies of those manifests, which [workspace.Load] needs on disk
-	copies   map[string]string // their blob ids, by path
+	commit   string // whose manifests were read last
 	declared map[workspace.Name][]workspace.Requirement
+
+	folder *os.Root          // has copies of manifests, which [workspace.LoadDir] needs on disk
+	parsed *manifest.Dir     // the same folder, with the copies that it has parsed
+	copied string            // the commit of the copies
+	copies map[string]string // their blob ids, by path
 }
 
 // A page is one file of a changelog, as the packages with a label see it.
 type page struct{ path, label string }
 
 // newReader returns a reader that keeps its copies in an empty folder.
-func newReader(c *checkout.Checkout, pr *plan.Project, versions []Version, folder *os.Root) *reader {
+func newReader(c *checkout.Checkout, pr *plan.Project, versions []Version, folder *os.Root) (*reader, error) {
+	parsed, err := manifest.Open(folder.Name())
 	r := &reader{
-		Checkout: c, folder: folder, logs: make(map[page]changelog.Log),
+		Checkout: c, folder: folder, parsed: parsed, logs: make(map[page]changelog.Log),
 		writers: make(map[checkout.Section]int), planned: make(map[checkout.Section][]changelog.Note),
 	}
 	for _, p := range pr.Packages {
@@ -44,7 +50,7 @@ func newReader(c *checkout.Checkout, pr *plan.Project, versions []Version, folde
 		section := checkout.SectionOf(v.Package)
 		r.planned[section] = append(r.planned[section], v.Notes...)
 	}
-	return r
+	return r, err
 }
 
 // notes returns the notes of each version, in Markdown. Those that neither the plan nor the work tree has come from the
@@ -116,23 +122,24 @@ func (r *reader) requirements(ctx context.Context, v Version) (list []workspace.
 
 // readManifests returns the requirements in the manifests of a commit.
 func (r *reader) readManifests(ctx context.Context, commit string) (map[workspace.Name][]workspace.Requirement, error) {
-	ids, err := r.Repo.FileIDs(ctx, commit, workspace.DeclaresRequirements)
-	if err != nil {
+	if err := r.updateCopies(ctx, commit); err != nil {
 		return nil, err
 	}
-	if err := r.updateCopies(ctx, ids); err != nil {
-		return nil, err
-	}
-	w, err := workspace.Load(r.folder.Name(), workspace.Options{Exclude: r.Config.Workspace().Exclude})
+	w, err := workspace.LoadDir(r.parsed, workspace.Options{Exclude: r.Config.Workspace().Exclude})
 	if err != nil {
 		return nil, err
 	}
 	return w.Requirements(), nil
 }
 
-// updateCopies leaves exactly the given blobs in the folder. It touches only the files that differ,
-// because two releases share most of their manifests.
-func (r *reader) updateCopies(ctx context.Context, ids map[string]string) error {
+// updateCopies leaves exactly the manifests of a commit in the folder. It touches only the files
+// that differ, because two releases share most of their manifests.
+func (r *reader) updateCopies(ctx context.Context, commit string) error {
+	ids, err := r.Repo.FileIDsAfter(ctx, git.Diff{From: r.copied, To: commit}, r.copies, workspace.DeclaresRequirements)
+	if err != nil {
+		return err
+	}
+	r.parsed.Forget(func(name string) bool { return ids[name] != r.copies[name] })
 	for name := range r.copies {
 		if ids[name] != "" {
 			continue
@@ -146,7 +153,7 @@ func (r *reader) updateCopies(ctx context.Context, ids map[string]string) error 
 	}
 	changed := maps.Clone(ids)
 	maps.DeleteFunc(changed, func(name, id string) bool { return r.copies[name] == id })
-	r.copies = ids
+	r.copied, r.copies = commit, ids
 	blobs, err := r.Repo.Blobs(ctx, slices.Collect(maps.Values(changed)))
 	for name, id := range changed {
 		err = cmp.Or(err, r.folder.MkdirAll(path.Dir(name), 0o700), r.folder.WriteFile(name, blobs[id], 0o600))

@@ -3,6 +3,7 @@ package details
 import (
 	"os"
 	"os/exec"
+	"strings"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
@@ -14,7 +15,7 @@ import (
 func TestMain(m *testing.M) { testenv.Run(m) }
 
 // TestManifestsOfAnotherCommit checks that the copies follow each kind of change between two
-// commits, and that a manifest which both share is not written again.
+// commits, and that a manifest which both share is neither written nor parsed again.
 func TestManifestsOfAnotherCommit(t *testing.T) {
 	testenv.Need(t, "git", "sh")
 	cmd := exec.Command("sh", "-ec", `git init -q --template=; git config user.name Ada; git config user.email ada@example.com
@@ -36,8 +37,11 @@ func TestManifestsOfAnotherCommit(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer folder.Close()
-	r := newReader(c, &plan.Project{}, nil, folder)
-	if _, err := r.readManifests(t.Context(), "HEAD^"); err != nil {
+	r, err := newReader(c, &plan.Project{}, nil, folder)
+	if err != nil {
+		t.Fatal(err)
+	}
+	if _, err := r.readManifests(t.Context(), revision(t, cmd.Dir, "HEAD^")); err != nil {
 		t.Fatal(err)
 	}
 	const marked = `{"name": "same", "version": "1.0.0", "dependencies": {"untouched": "1"}}`
@@ -45,13 +49,25 @@ func TestManifestsOfAnotherCommit(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	declared, err := r.readManifests(t.Context(), "HEAD")
+	declared, err := r.readManifests(t.Context(), revision(t, cmd.Dir, "HEAD"))
 
 	got := make(map[string]string)
 	for name, requirements := range declared {
 		got[name.Name] = requirements[0].Name.Name
 	}
-	if diff := cmp.Diff(map[string]string{"same": "untouched", "edited": "new", "added": "new"}, got); err != nil || diff != "" {
+	if diff := cmp.Diff(map[string]string{"same": "as-committed", "edited": "new", "added": "new"}, got); err != nil || diff != "" {
 		t.Errorf("the error is %v, and the requirements differ (-want +got):\n%s", err, diff)
 	}
+	if copied, _ := folder.ReadFile("same/package.json"); string(copied) != marked {
+		t.Errorf("the shared manifest was written again: %s", copied)
+	}
+}
+
+func revision(t *testing.T, dir, name string) string {
+	t.Helper()
+	id, err := exec.Command("git", "-C", dir, "rev-parse", name).Output()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return strings.TrimSpace(string(id))
 }

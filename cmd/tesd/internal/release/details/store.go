@@ -55,7 +55,10 @@ func Store(ctx context.Context, api *client.Client, c *checkout.Checkout, pr *pl
 		return err
 	}
 	defer folder.Close()
-	reader := newReader(c, pr, versions, folder)
+	reader, err := newReader(c, pr, versions, folder)
+	if err != nil {
+		return err
+	}
 	step := c.Progress.Step("reading the details of", len(versions))
 	for some := range slices.Chunk(versions, fsm.MaxDescribed) {
 		notes, err := reader.notes(ctx, some)

@@ -26,6 +26,21 @@ func (r *Repo) FileIDs(ctx context.Context, commit string, wanted func(path stri
 	})
 }
 
+// FileIDsAfter returns [Repo.FileIDs] of d.To, given those of d.From, which can be empty. It reads
+// only the folders that differ.
+func (r *Repo) FileIDsAfter(ctx context.Context, d Diff, before map[string]string, wanted func(path string) bool) (map[string]string, error) {
+	if d.From == "" {
+		return r.FileIDs(ctx, d.To, wanted)
+	}
+	ids := maps.Clone(before)
+	return ids, r.Files(ctx, []Diff{d}, DiffOptions{}, func(_ Diff, f FileChange) {
+		delete(ids, f.Path)
+		if isRegular := strings.HasPrefix(f.After.Mode, "100"); isRegular && wanted(f.Path) {
+			ids[f.Path] = f.After.Blob
+		}
+	})
+}
+
 // FilesAt is like [Repo.FileIDs], but returns the contents.
 func (r *Repo) FilesAt(ctx context.Context, commit string, wanted func(path string) bool) (map[string][]byte, error) {
 	ids, err := r.FileIDs(ctx, commit, wanted)

@@ -3,6 +3,7 @@ package manifest
 import (
 	"errors"
 	"io/fs"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
@@ -55,6 +56,14 @@ func (d *Dir) Read(name string) (*File, error) {
 	}
 	d.files[name], err = Decode(name, raw)
 	return d.files[name], err
+}
+
+// Forget lets the Dir see changes on disk. Of what it has read, it keeps only the files that
+// hasChanged rejects by their resolved paths.
+func (d *Dir) Forget(hasChanged func(name string) bool) {
+	clear(d.names)
+	d.dirs = map[string]string{".": "."}
+	maps.DeleteFunc(d.files, func(name string, _ *File) bool { return hasChanged(name) })
 }
 
 // Resolve returns a path without symbolic links and in the case that its files have, and what is there. If only the last
