@@ -149,7 +149,11 @@ func (d *dryRunner) safeProgram(ctx context.Context, c *Checkout, tool string) s
 	if program == "" {
 		return ""
 	}
-	version, err := c.sharedQuery(ctx, command{dir: d.versionDir, args: []string{program, "--version"}, env: d.versionEnv})
+	name := program
+	if program == fileOf(tool) { // no launcher is in between, so the tool may have answered already
+		name = tool
+	}
+	version, err := c.sharedQuery(ctx, command{dir: d.versionDir, args: []string{name, "--version"}, env: d.versionEnv})
 	release, _, _ := strings.Cut("v"+version, "-") // 13.0.0-rc.0 is too new, although it sorts below 13
 	if err != nil || semver.Compare("v"+version, d.oldest) < 0 || semver.Compare(release, d.tooNew) >= 0 {
 		return ""

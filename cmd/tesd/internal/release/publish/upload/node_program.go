@@ -26,11 +26,8 @@ type knownProgram struct {
 // For a launcher that pnpm has written, the result is the launcher's target. The caller runs that
 // target, so a wrapper does no harm even if it imitates a launcher.
 func (k knownProgram) find(tool string) string {
-	file, err := exec.LookPath(tool)
-	if err != nil {
-		return ""
-	}
-	if file, err = filepath.EvalSymlinks(file); err != nil {
+	file := fileOf(tool)
+	if file == "" {
 		return ""
 	}
 	if target := launcherTarget(file); target != "" {
@@ -40,6 +37,16 @@ func (k knownProgram) find(tool string) string {
 		return file
 	}
 	return ""
+}
+
+// fileOf returns the file that PATH leads to, without links, or "".
+func fileOf(tool string) string {
+	file, err := exec.LookPath(tool)
+	if err != nil {
+		return ""
+	}
+	file, _ = filepath.EvalSymlinks(file) // "" after an error
+	return file
 }
 
 // launcherLine matches the line in which a launcher starts its target. Its forms include:

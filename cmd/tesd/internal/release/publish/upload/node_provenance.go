@@ -21,7 +21,6 @@ const (
 
 func (p nodePackage) cannotSign(ctx context.Context, to index, isProposal bool) (problem signingProblem) {
 	canSign, untrusted := p.signingJob()
-	isPublic := to.public || to.addsProvenance // only the public index adds it, whichever address leads there
 	switch {
 	case !canSign && isProposal: // the job that releases may get an ID token
 		return problem
@@ -29,7 +28,7 @@ func (p nodePackage) cannotSign(ctx context.Context, to index, isProposal bool) 
 		problem = signingProblem{"the settings", "ask for provenance, which cannot be signed here.\n" + provenanceAdvice}
 	case untrusted != "" && to.public:
 		problem = signingProblem{"the uploads", "would have provenance, which the public index does not accept from " + untrusted + ".\n" + withoutProvenance}
-	case isPublic && p.namesOtherRepository():
+	case to.leadsToPublic() && p.namesOtherRepository():
 		problem = signingProblem{"the manifests", "name another repository than " + p.jobRepository() +
 			", so the public index would not accept their provenance.\n" +
 			`Set the field "repository" to the address of this one, in the same case. ` + withoutProvenance}

@@ -81,9 +81,14 @@ func (p poetry) mayUseKeyring(ctx context.Context) bool {
 	return !strings.Contains(settings, "keyring.enabled = false")
 }
 
-func (p poetry) exists(ctx context.Context, _ func() (workspace.Offer, error)) (bool, error) {
-	offer, err := p.list(ctx, true)
-	return slices.ContainsFunc(offer.Versions, p.isVersion), err
+// exists takes the offer from the default index, where both questions are the same search. Only the
+// page of a source also shows the yanked versions.
+func (p poetry) exists(ctx context.Context, offer func() (workspace.Offer, error)) (bool, error) {
+	if _, address, _ := p.source(ctx); address != "" { // the offer reports an error
+		offer = func() (workspace.Offer, error) { return p.list(ctx, true) }
+	}
+	offered, err := offer()
+	return slices.ContainsFunc(offered.Versions, p.isVersion), err
 }
 
 // source returns the source that has the name of the repository, or nothing for the default index.

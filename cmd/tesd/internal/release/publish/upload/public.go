@@ -7,9 +7,7 @@ package upload
 // because the job that releases often has other settings than the one that rehearses. If the versions are spent, the
 // rules only warn, because the artifact may be one that is already uploaded.
 func (b *Batch) applyPublicRules(i *inspection, isDryRun bool) {
-	// Only the public registry adds provenance, whichever address leads there.
-	isPublic := i.artifact.destination.public || i.artifact.destination.addsProvenance
-	refuses := isPublic && !b.isSpent()
+	refuses := i.artifact.destination.leadsToPublic() && !b.isSpent()
 	for _, mistake := range i.publicMistakes {
 		finding := "the public index refuses " + mistake
 		switch {
@@ -17,15 +15,19 @@ func (b *Batch) applyPublicRules(i *inspection, isDryRun bool) {
 			i.Warnings = append(i.Warnings, "a real run would stop here, because "+finding)
 		case refuses:
 			i.Refusals = append(i.Refusals, finding)
-		case isDryRun, isPublic:
+		default:
 			i.Warnings = append(i.Warnings, finding)
 		}
 	}
 }
 
+// leadsToPublic reports whether an index is the public one, whichever address leads there. No other
+// one adds provenance.
+func (x index) leadsToPublic() bool { return x.public || x.addsProvenance }
+
 // publicRule notes a mistake that the public index refuses, if the artifact has it.
 func (i *inspection) publicRule(isBroken bool, mistake string) {
-	if isBroken {
+	if isBroken && i.hasPublicRules {
 		i.publicMistakes = append(i.publicMistakes, mistake)
 	}
 }
