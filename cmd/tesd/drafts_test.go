@@ -16,7 +16,7 @@ import (
 // TestDraftsOnGitea checks that on a real Gitea, each release gets one page even if publish runs twice, and that notes
 // written by hand are kept.
 func TestDraftsOnGitea(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	t.Parallel()
 	const releases = "/repos/ada/sea/releases"
 	gitea, p := forgetest.StartGitea(t), newProject(t, indextest.Python(t))

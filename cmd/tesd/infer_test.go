@@ -13,7 +13,7 @@ import (
 
 // TestInfer runs a script for each rule that infers settings from the history. The commands are those of [TestPublish].
 func TestInfer(t *testing.T) {
-	testenv.SkipUnlessLong(t) // the rules are frozen, and their histories take long to build
+	testenv.SkipUnlessReleaseTool(t) // the rules are frozen, and their histories take long to build
 	runCheckoutScripts(t, "testdata/infer")
 }
 

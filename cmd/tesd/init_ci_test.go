@@ -43,7 +43,7 @@ func TestPipelineBesideDevEngines(t *testing.T) {
 // TestLoginOfGeneratedJob checks that the real npm finds the token that a generated job has stored,
 // however the registry's address is spelled, and that the job stores no more logins than npm needs.
 func TestLoginOfGeneratedJob(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	testenv.Need(t, "npm")
 	t.Parallel()
 	for _, c := range []struct{ name, file, path, wantLogins string }{

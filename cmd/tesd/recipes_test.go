@@ -53,7 +53,7 @@ func (p *project) refusesMistake(mistake, message string) {
 // because each mistake is committed as a feature. A later release of one package must get its
 // sibling from the index.
 func TestBuildRecipes(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	t.Parallel()
 	for ecosystem, c := range map[string]struct {
 		index    func(testing.TB) *indextest.Index
@@ -105,7 +105,7 @@ func TestBuildRecipes(t *testing.T) {
 //
 // The shell function serve copies a tag into the folder that the go command uses as its proxy.
 func TestGoModuleThatNeedsItsWorkspace(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	testenv.Need(t, "go")
 	t.Parallel()
 	const serve = `serve() {
@@ -140,7 +140,7 @@ func TestGoModuleThatNeedsItsWorkspace(t *testing.T) {
 // TestGoModuleThatDoesNotCompile checks that tesd stops a module that compiles neither with the
 // checkout nor for its users. Once prepare writes what it lacks, a user must be able to build the tag.
 func TestGoModuleThatDoesNotCompile(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	testenv.Need(t, "go")
 	t.Parallel()
 	environ := append(testenv.Confine(t, t.TempDir()), "GOPROXY=off", "GOTOOLCHAIN=local", "GOTELEMETRY=off")

@@ -18,7 +18,7 @@ import (
 // with and without a cluster, and with and without tesd.yaml. The go command is the judge of what
 // users get as the latest version.
 func TestGoGetsIntendedVersion(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	testenv.Need(t, "git", "go")
 	root := goModule{path: "example.test/moss", dir: ".", tagPrefix: "v"}
 	for _, story := range []struct {

@@ -91,7 +91,7 @@ func skipUnlessInSample(t testing.TB) {
 	if slices.Contains(wideSample(), t.Name()) {
 		testenv.SkipUnlessWide(t)
 	} else if !slices.Contains(quickSample(), t.Name()) {
-		testenv.SkipUnlessLong(t)
+		testenv.SkipUnlessReleaseTool(t)
 	}
 }
 

@@ -99,7 +99,7 @@ func TestIndexOfUV(t *testing.T) {
 // TestAdviceForBuiltFiles checks, with the real Cargo, that a file which the build adds to a crate
 // stops the release, and that each way out in the message then uploads the same version.
 func TestAdviceForBuiltFiles(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	t.Parallel()
 	const setUp = `mkdir -p repo/src; cd repo; echo > $CODE; echo target > .gitignore
 		printf '%s\n' '[package]' 'name = "wren"' 'version = "1.0.0"' 'edition = "2021"' > Cargo.toml

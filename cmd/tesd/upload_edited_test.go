@@ -10,7 +10,7 @@ import (
 // TestEditedReleaseCanBeInstalled checks that real npm can install what tesd uploads after a person
 // has lowered a proposed version that has a dependent.
 func TestEditedReleaseCanBeInstalled(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	testenv.Need(t, "npm")
 	t.Parallel()
 	p := newProject(t, indextest.NPM(t))

@@ -10,7 +10,7 @@ import (
 // TestPackageInAnotherFolder checks that sources without an entry point are refused, and that users
 // can import the package with the manual's upload command.
 func TestPackageInAnotherFolder(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	t.Parallel()
 	m := realManagers()["npm"]
 	m.code = "projects/oak/src/api.ts"
@@ -31,7 +31,7 @@ func TestPackageInAnotherFolder(t *testing.T) {
 // TestWheelHasItsBuiltFiles checks that a wheel is refused without the ignored files that its
 // manifest names, and that users get them after the advised change.
 func TestWheelHasItsBuiltFiles(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	testenv.Need(t, "uv")
 	t.Parallel()
 	m := realManagers()["poetry"]
@@ -71,7 +71,7 @@ func TestProvenanceByHand(t *testing.T) {
 // TestBunAndProvenance checks that even a dry run refuses what Bun would reject at the upload, and
 // that the advised variable lets Bun upload.
 func TestBunAndProvenance(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	t.Parallel()
 	m := realManagers()["bun"]
 	m.project += "\nnpm pkg set --json publishConfig.provenance=true"
@@ -102,7 +102,7 @@ func TestGoModuleWithLargeNestedModule(t *testing.T) {
 // TestUnreadableSubmodule checks that only the committed files of a submodule are uploaded if git
 // takes it for another user's.
 func TestUnreadableSubmodule(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	t.Parallel()
 	m := realManagers()["npm"]
 	m.project += `
@@ -120,7 +120,7 @@ func TestUnreadableSubmodule(t *testing.T) {
 // TestIgnoredByTheRoot checks that the refusal of a member names the .gitignore by which npm has
 // dropped its build, and that users can load the package after the advised change.
 func TestIgnoredByTheRoot(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	t.Parallel()
 	m := realManagers()["npm"]
 	m.code, m.packsAll = "p/oak/oak.js", ""
@@ -138,7 +138,7 @@ func TestIgnoredByTheRoot(t *testing.T) {
 // TestWheelHasItsPlugin checks that a wheel is refused without the module of its plugin, and that
 // Python can load the plugin after the repair.
 func TestWheelHasItsPlugin(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	t.Parallel()
 	m := realManagers()["uv"]
 	m.project += `
@@ -156,7 +156,7 @@ func TestWheelHasItsPlugin(t *testing.T) {
 // TestPrivateCrateNamesItsRegistry checks that a crate cannot require its private sibling from the
 // public index, and that Cargo compiles it against that sibling after the advised change.
 func TestPrivateCrateNamesItsRegistry(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	t.Parallel()
 	m := realManagers()["cargo"]
 	m.project += `

@@ -169,7 +169,7 @@ func TestAnswersOfRealIndexes(t *testing.T) {
 // TestCacheOfNPMHidesNothing checks that a look-up reaches the index, even if the settings let npm
 // answer from its cache.
 func TestCacheOfNPMHidesNothing(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	t.Parallel()
 	for _, setting := range []string{"prefer-offline=true", "cache-min=9999"} {
 		t.Run(setting, func(t *testing.T) {
@@ -190,7 +190,7 @@ func TestCacheOfNPMHidesNothing(t *testing.T) {
 // TestMemberWithOnlyACandidate checks, with the real npm, that a member meets no need if its index has
 // only a pre-release of another version, although it has a tag.
 func TestMemberWithOnlyACandidate(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	testenv.Need(t, "npm")
 	t.Parallel()
 	index := indextest.EmptyNPM(t)
@@ -203,7 +203,7 @@ func TestMemberWithOnlyACandidate(t *testing.T) {
 // TestCrateWithMissingSibling checks, with the real Cargo, that a sibling which the index lacks is
 // a conflict, although Cargo fails first.
 func TestCrateWithMissingSibling(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	testenv.Need(t, "cargo")
 	t.Parallel()
 	p := newProject(t, indextest.Cargo(t))

@@ -107,7 +107,7 @@ func TestIndexMustBeStated(t *testing.T) {
 // TestTwoIndexes checks, with the real npm, that the advice for one workspace with two indexes
 // sends each package to its own, with its own token, and that no message has the token in a path.
 func TestTwoIndexes(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	testenv.Need(t, "npm")
 	t.Parallel()
 	usual, house := indextest.EmptyNPM(t), indextest.EmptyNPM(t)
@@ -169,7 +169,7 @@ func TestIgnoredFilesNeedNames(t *testing.T) {
 // TestGreenDryRunIsBelieved checks, with each real package manager for npm, that the real run
 // follows its dry run, although the cache of the hook restores old times, and then does nothing.
 func TestGreenDryRunIsBelieved(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	t.Parallel()
 	for _, tool := range []string{"npm", "pnpm", "yarn", "bun"} {
 		t.Run(tool, func(t *testing.T) {
@@ -189,7 +189,7 @@ func TestGreenDryRunIsBelieved(t *testing.T) {
 // TestSecretsThatLeaveNoTrace checks, with the real npm, that an ignored secret is also refused if
 // the package's folder does not have it after packing.
 func TestSecretsThatLeaveNoTrace(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	t.Parallel()
 	for name, c := range map[string]struct{ setUp, want string }{
 		"a hook removes it again": {
@@ -215,7 +215,7 @@ func TestSecretsThatLeaveNoTrace(t *testing.T) {
 // TestCheckURLOfAnotherIndex checks, with the real uv, that the index in the user's settings does
 // not learn the name of a package that goes elsewhere.
 func TestCheckURLOfAnotherIndex(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	t.Parallel()
 	usual := indextest.Python(t)
 	requests := recordRequests(usual)
@@ -233,7 +233,7 @@ func TestCheckURLOfAnotherIndex(t *testing.T) {
 // TestAdviceMovesOneMember checks that the advice for one member of a scope leaves the others where
 // they are.
 func TestAdviceMovesOneMember(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	t.Parallel()
 	m := realManagers()["npm"]
 	m.project += `npm pkg set name=@elm/sdk publishConfig.registry=$INDEX; echo @elm:registry=http://127.0.0.1:1/ > .npmrc`

@@ -154,7 +154,7 @@ func TestStagingInAnotherIndex(t *testing.T) {
 // TestStagingNeedsBunsRegistry checks that npm stages nothing if Bun's registry is unusable or
 // unstated.
 func TestStagingNeedsBunsRegistry(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	t.Parallel()
 	p := newStagingProject(t, "bun", indextest.EmptyNPM(t))
 	p.sh(`echo 'install.scopes.bun = "$OWN"' > ~/.bunfig.toml; cd repo; ! tesd publish --offline`, "Name it by a plain URL")

@@ -76,7 +76,7 @@ const lfsAndSubmoduleMistakes = `printf 'version https://git-lfs.github.com/spec
 // Each workspace has a breaking change after 1.0.0, so it releases 2.0.0. judge.sh installs and runs the package reef, which
 // prints "reef with kelp".
 func TestUploadWithRealTools(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	t.Parallel()
 	npmIndex := indextest.NPM(t) // it is slow to start, and each workspace has its own names
 	sharedIndex := func(testing.TB) *indextest.Index { return npmIndex }
@@ -147,7 +147,7 @@ func TestUploadWithRealTools(t *testing.T) {
 // The workspace has npm-kelp and @npm/reef at 1.0.0, and a breaking change. judge.sh installs and runs reef, which prints "reef
 // with kelp".
 func TestProtectedBranchOnGitea(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	t.Parallel()
 	gitea, p := forgetest.StartGitea(t), newProject(t, indextest.NPM(t))
 	p.env = append(p.env, "TESD_FORGE_TOKEN="+gitea.Token, "ORIGIN="+gitea.CreateRepository(t, "sea"))

@@ -37,7 +37,7 @@ func recordBodies(index *indextest.Index) (hasGot func(file []byte) bool) {
 // that publish.test has seen, even if the script then spoils its copies. Yarn and Cargo pack again,
 // so they must not get past a test or a hook that leaves a file in the package.
 func TestScriptSeesTheUpload(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	t.Parallel()
 	node, python := []string{"oak-1.0.1.tgz"}, []string{"oak-1.0.1.tar.gz", "oak-1.0.1-py3-none-any.whl"}
 	for tool, c := range map[string]struct {
@@ -84,7 +84,7 @@ func TestScriptSeesTheUpload(t *testing.T) {
 // TestFileLeftInBuiltFolder checks that Yarn, which packs again, does not upload what a test has
 // added to an ignored folder. To find out, it runs its hook, which must get the release's variables.
 func TestFileLeftInBuiltFolder(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	t.Parallel()
 	m := realManagers()["yarn"]
 	m.project += `

@@ -13,7 +13,9 @@ import (
 	"os"
 	"runtime"
 	"runtime/debug"
+	"slices"
 	"strconv"
+	"strings"
 	"testing"
 )
 
@@ -64,13 +66,26 @@ func SkipUnlessLong(t testing.TB) {
 	}
 }
 
-// SkipUnlessMatrices skips a test that tries many cases with the real package managers. It belongs
-// to the long run, but .ci/run leaves it out with TESD_TEST_MATRICES=0 if no change can affect it.
+// SkipUnlessReleaseTool is like [SkipUnlessLong] for a test of the release tool in a package that
+// also tests the service. .ci/run leaves it out if no change can affect it.
+func SkipUnlessReleaseTool(t testing.TB) {
+	t.Helper()
+	skipUnlessAffected(t, "release-tool")
+}
+
+// SkipUnlessMatrices is like [SkipUnlessReleaseTool] for a test that tries many cases with the real
+// package managers.
 func SkipUnlessMatrices(t testing.TB) {
 	t.Helper()
+	skipUnlessAffected(t, "matrices")
+}
+
+func skipUnlessAffected(t testing.TB, area string) {
+	t.Helper()
 	SkipUnlessLong(t)
-	if os.Getenv("TESD_TEST_MATRICES") == "0" && !Full() {
-		t.Skip("a matrix of package managers; set TESD_TEST_MATRICES=1")
+	areas, isLimited := os.LookupEnv("TESD_TEST_AREAS")
+	if isLimited && !Full() && !slices.Contains(strings.Fields(areas), area) {
+		t.Skipf("TESD_TEST_AREAS lacks %s", area)
 	}
 }
 
