@@ -100,6 +100,26 @@ func TestQuestionsInEveryWayToUpload(t *testing.T) {
 	}
 }
 
+// TestLookUpOverlapsTheLogin checks that a release looks its package up while it checks the login,
+// and does not ask again before the upload.
+func TestLookUpOverlapsTheLogin(t *testing.T) {
+	testenv.Need(t, "git", "sh", "mkfifo", "timeout")
+	t.Parallel()
+	const meetingNPM = `#!/bin/sh
+		test -e "$UPLOADS" || case "$*" in
+		whoami*) timeout 20 cat $BIN/meeting >> $BIN/met ;;
+		view*" ui@"*) timeout 20 sh -c 'echo view > $BIN/meeting' || echo alone >> $BIN/met ;;
+		esac
+	` + fakeNPM
+	p := projectWithFailingNPM(t)
+	p.env = append(p.env, "NPM="+meetingNPM)
+	p.sh(`printf %s "$NPM" > $BIN/npm; mkfifo $BIN/meeting`)
+
+	p.sh("cd repo; tesd publish --upload; cat $UPLOADS", "ui@1.0.1")
+
+	p.sh(`echo "[$(cat $BIN/met)]"`, "[view]")
+}
+
 // projectWithFailingNPM returns [uiNeedsCore] with a forge, and an index that has both members.
 func projectWithFailingNPM(t *testing.T) *project {
 	p, bin := newProject(t, indextest.EmptyNPM(t)), t.TempDir()

@@ -104,6 +104,10 @@ func TestUploadStartsFewProcesses(t *testing.T) {
 			want: "2 npm config, 1 npm pack, 1 npm publish, 2 npm view, 1 npm whoami",
 		},
 		{
+			name: "a release of one package with pnpm", flock: flock{program: "pnpm", packages: 1},
+			want: "1 npm config, 2 pnpm --version, 1 pnpm config, 1 pnpm pack, 3 pnpm publish, 2 pnpm view, 1 pnpm whoami",
+		},
+		{
 			name: "npm", flock: flock{program: "npm", packages: 12}, flags: "--dry-run",
 			want: "2 npm config, 1 npm pack, 2 npm view, 1 npm whoami",
 		},
@@ -117,11 +121,11 @@ func TestUploadStartsFewProcesses(t *testing.T) {
 		},
 		{
 			name: "pnpm", flock: flock{program: "pnpm", packages: 12}, flags: "--dry-run",
-			want: "1 npm config, 4 pnpm --version, 2 pnpm config, 1 pnpm pack, 2 pnpm publish, 12 pnpm view, 1 pnpm whoami",
+			want: "1 npm config, 2 pnpm --version, 2 pnpm config, 1 pnpm pack, 2 pnpm publish, 12 pnpm view, 1 pnpm whoami",
 		},
 		{
 			name: "Yarn", flock: flock{program: "yarn", packages: 12}, flags: "--dry-run",
-			want: "1 npm config, 2 yarn --version, 2 yarn config, 3 yarn npm, 1 yarn workspaces",
+			want: "1 npm config, 2 yarn config, 3 yarn npm, 1 yarn workspaces",
 		},
 		{
 			name: "Bun", flock: flock{program: "bun", packages: 12}, flags: "--dry-run",
@@ -147,7 +151,7 @@ func TestUploadStartsFewProcesses(t *testing.T) {
 // TestSharedLookUpsDecideAsSingleOnes checks that an absent package, a failure and a taken version
 // keep their meaning among the answers of one call. Only the checkout has the login for the index.
 func TestSharedLookUpsDecideAsSingleOnes(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	t.Parallel()
 	for _, program := range []string{"npm9", "npm", "pnpm10", "yarn"} {
 		t.Run(program, func(t *testing.T) {
@@ -182,7 +186,7 @@ func TestSharedLookUpsDecideAsSingleOnes(t *testing.T) {
 // TestSharedLookUpsKeepTheGlobalSettings checks that a name goes to the index that npm's global
 // settings choose, although npm masks their path, which has a UUID, in its list.
 func TestSharedLookUpsKeepTheGlobalSettings(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	t.Parallel()
 	general, ofScope := indextest.ReleasedNPM(t), indextest.ReleasedNPM(t)
 	requests := recordRequests(general)
@@ -200,7 +204,7 @@ func TestSharedLookUpsKeepTheGlobalSettings(t *testing.T) {
 // TestSharedPackingRunsNoOtherHooks checks that tesd packs no private member along with the others.
 // One is in a folder that has the name of a public member, and one is below such a member.
 func TestSharedPackingRunsNoOtherHooks(t *testing.T) {
-	testenv.SkipUnlessLong(t)
+	testenv.SkipUnlessReleaseTool(t)
 	t.Parallel()
 	for _, program := range []string{"npm", "pnpm10", "pnpm", "yarn"} {
 		t.Run(program, func(t *testing.T) {

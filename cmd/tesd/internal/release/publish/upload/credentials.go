@@ -16,6 +16,11 @@ const urlWithUser = `://[^/\s]+@`
 // Check returns an error if an upload is certain to fail. It follows [Batch.Locate].
 // The error matches [ErrCredentials] only if credentials are the only problem.
 func (b *Batch) Check(ctx context.Context) error {
+	checked := make(map[*artifact]*index) // copies, because the look-ups read the destinations
+	for _, a := range b.artifacts() {
+		checked[a] = new(a.destination)
+	}
+	awaitLookUps := b.lookAhead(ctx)
 	loggedOut := make([]error, len(b.Packages))
 	err := b.eachArtifact(ctx, func(ctx context.Context, i int, a *artifact) (err error) {
 		if a.refusal != nil { // its package is already uploaded
@@ -25,7 +30,7 @@ func (b *Batch) Check(ctx context.Context) error {
 			err = a.stager.checkStaging(ctx)
 		}
 		if err == nil {
-			err = a.check(ctx, &a.destination)
+			err = a.check(ctx, checked[a])
 		}
 		if errors.Is(err, ErrCredentials) {
 			b.checkout.isLoggedOut.Store(true)
@@ -34,7 +39,12 @@ func (b *Batch) Check(ctx context.Context) error {
 		}
 		return err
 	})
-	return cmp.Or(err, cmp.Or(loggedOut...))
+	err = cmp.Or(err, cmp.Or(loggedOut...))
+	awaitLookUps(err)
+	for a, destination := range checked {
+		a.destination = *destination
+	}
+	return err
 }
 
 // explainDenial turns the failure of an upload into a [RefusalError] if the index has refused it
