@@ -76,7 +76,8 @@ func isProse(name string) bool {
 	return document.MatchString(path.Base(name)) || prose.MatchString(path.Base(name))
 }
 
-var prose = lazyregexp.New(`(?i:\.(md|markdown|rst|adoc))$|^[A-Z_-]*(README|LICEN[CS]E|COPYING|NOTICE|AUTHORS)[^.]*(\.[A-Z\d.-]+|.*\.txt)?$`)
+var prose = lazyregexp.New(`(?i:\.(md|markdown|rst|adoc)|^[\w-]*(readme|licen[cs]e|copying|notice|authors|changelog|changes|history).*\.txt)$|` +
+	`^[A-Z_-]*(README|LICEN[CS]E|COPYING|NOTICE|AUTHORS)[^.]*(\.[A-Z\d.-]+)?$`)
 
 // unbuiltRefusal is the refusal of files that may be outdated. The output of another job looks just
 // like an old one, so only the user can tell them apart.

@@ -57,6 +57,8 @@ func TestOnlyWritingIsBuilding(t *testing.T) {
 			b.writeInYear(2022, "a/dist/README.zh-CN.md")
 			b.writeInYear(2022, "a/dist/LICENSE-BSD")
 			b.writeInYear(2022, "a/dist/COPYING.LIB")
+			b.writeInYear(2022, "a/dist/ThirdPartyNotices.txt")
+			b.writeInYear(2022, "a/dist/3rdpartylicenses.txt")
 		}, want: outdated},
 		"it builds license-checker": {hook: func(b *batch) { b.writeInYear(2022, "a/dist/license-checker") }},
 		"it builds history.js":      {hook: func(b *batch) { b.writeInYear(2022, "a/dist/history.js") }},
