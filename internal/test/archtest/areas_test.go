@@ -37,6 +37,7 @@ func TestAreasOfAChange(t *testing.T) {
 		{name: "only the README", change: "add README.md", want: ""},
 		{name: "an unknown file", change: "add go.mod", want: all},
 		{name: "the default branch looks back a day", change: "true", want: "release-tool service"},
+		{name: "no remote", change: "git remote remove origin; add cluster/a.go", want: all},
 		{name: "a shallow clone", change: "git clone -q --depth 1 file://$PWD ../shallow; cd ../shallow", want: all},
 	} {
 		t.Run(c.name, func(t *testing.T) {
