@@ -120,6 +120,26 @@ func TestLookUpOverlapsTheLogin(t *testing.T) {
 	p.sh(`echo "[$(cat $BIN/met)]"`, "[view]")
 }
 
+// TestFailedLoginEndsTheLookUp checks that a release without a login does not wait for an index
+// that hangs. A look-up that is left to run notes that after 20 seconds.
+func TestFailedLoginEndsTheLookUp(t *testing.T) {
+	testenv.SkipUnlessWide(t)
+	testenv.Need(t, "git", "sh", "mkfifo", "timeout")
+	t.Parallel()
+	const hangingNPM = `#!/bin/sh
+		case $1 in
+		whoami) timeout 20 cat $BIN/started; echo ENEEDAUTH; exit 1 ;;
+		view) echo > $BIN/started; timeout 20 cat $BIN/never > /dev/null 2>&1; touch $BIN/waited ;;
+		esac`
+	p := projectWithFailingNPM(t)
+	p.env = append(p.env, "NPM="+hangingNPM)
+	p.sh(`printf %s "$NPM" > $BIN/npm; mkfifo $BIN/started $BIN/never`)
+
+	p.sh("cd repo; ! tesd publish --upload", "no valid token")
+
+	p.sh("test ! -e $BIN/waited; echo > $BIN/never")
+}
+
 // projectWithFailingNPM returns [uiNeedsCore] with a forge, and an index that has both members.
 func projectWithFailingNPM(t *testing.T) *project {
 	p, bin := newProject(t, indextest.EmptyNPM(t)), t.TempDir()

@@ -27,7 +27,7 @@ func (r *Repo) FileIDs(ctx context.Context, commit string, wanted func(path stri
 }
 
 // FileIDsAfter returns [Repo.FileIDs] of d.To, given those of d.From, which can be empty. It reads
-// only the folders that differ.
+// only the folders that differ. Both must be full ids, because git skips any other name in silence.
 func (r *Repo) FileIDsAfter(ctx context.Context, d Diff, before map[string]string, wanted func(path string) bool) (map[string]string, error) {
 	if d.From == "" {
 		return r.FileIDs(ctx, d.To, wanted)

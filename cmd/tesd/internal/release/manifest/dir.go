@@ -58,8 +58,8 @@ func (d *Dir) Read(name string) (*File, error) {
 	return d.files[name], err
 }
 
-// Forget lets the Dir see changes on disk. Of what it has read, it keeps only the files that
-// hasChanged rejects by their resolved paths.
+// Forget lets the Dir see changes on disk. It forgets all folders, and the files for whose resolved
+// paths hasChanged is true.
 func (d *Dir) Forget(hasChanged func(name string) bool) {
 	clear(d.names)
 	d.dirs = map[string]string{".": "."}

@@ -82,7 +82,7 @@ func (bs *Bases) FindWork(forks map[string]Fork) (w *Work, err error) {
 
 // findMissed finds the released commits that an unreleased one lacks, because its branch forked
 // before them. They count for nothing, but one of them can have moved the folder that it changes.
-// Both must have come with the same import, or with none: an imported commit lacks the whole
+// The two commits must come from the same import, or from none. An imported commit lacks the whole
 // history of this repository, whose moves do not concern it.
 func (w *Work) findMissed() {
 	var forks []*cutoff

@@ -251,7 +251,7 @@ esac
 				writeFile(t, root, name, text)
 			}
 			b := newBatch(t, root, []string{"CALLS=" + calls, "SCOPES=" + c.scopes}, packagesOf(artifactsOf(t, root)))
-			b.Phase = Reserved // a new release would make both calls at the same time
+			b.Phase = upload.Reserved // a new release would make both calls at the same time
 			err := errors.Join(b.check(), b.LookUp(t.Context())[0].Err)
 			log, _ := os.ReadFile(calls)
 			if got := fmt.Sprint(string(log), err); !regexp.MustCompile(c.want).MatchString(got) {

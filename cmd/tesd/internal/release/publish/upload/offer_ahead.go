@@ -15,12 +15,13 @@ import (
 // asks again.
 
 // lookAhead starts the look-ups of a new release, which may run beside [manager.check] and nothing
-// else. The result waits for them. If it gets the failure of those checks, no more of them start.
+// else. The returned function waits for them, or ends them if a failure of that check ends the run.
 func (b *Batch) lookAhead(ctx context.Context) (await func(failure error)) {
 	if b.Phase != Planned {
 		return func(error) {}
 	}
-	var hasFailed atomic.Bool // canceling ctx would spoil the answers that the look-ups share
+	ctx, cancel := context.WithCancel(ctx)
+	var isUnclear atomic.Bool // then the run probably stops at its first question
 	var running sync.WaitGroup
 	running.Go(func() {
 		b.askTogether(ctx, b.artifacts())
@@ -28,8 +29,8 @@ func (b *Batch) lookAhead(ctx context.Context) (await func(failure error)) {
 		g.SetLimit(b.jobs)
 		for _, a := range b.artifacts() {
 			g.Go(func() error {
-				if a.refusal == nil && a.stager == nil && !hasFailed.Load() && !a.askAhead(ctx) {
-					hasFailed.Store(true)
+				if a.refusal == nil && a.stager == nil && !isUnclear.Load() && !a.askAhead(ctx) {
+					isUnclear.Store(true)
 				}
 				return nil
 			})
@@ -38,7 +39,10 @@ func (b *Batch) lookAhead(ctx context.Context) (await func(failure error)) {
 	})
 	return func(failure error) {
 		defer b.Progress.Step("looking up", 0).Start(listPackages(b.artifacts()))()
-		hasFailed.CompareAndSwap(false, failure != nil)
+		defer cancel()
+		if failure != nil && !b.IsDryRun {
+			cancel()
+		}
 		running.Wait()
 	}
 }

@@ -81,10 +81,10 @@ func (p poetry) mayUseKeyring(ctx context.Context) bool {
 	return !strings.Contains(settings, "keyring.enabled = false")
 }
 
-// exists takes the offer from the default index, where both questions are the same search. Only the
+// exists reuses the offer of the default index, where both questions are the same search. Only the
 // page of a source also shows the yanked versions.
 func (p poetry) exists(ctx context.Context, offer func() (workspace.Offer, error)) (bool, error) {
-	if _, address, _ := p.source(ctx); address != "" { // the offer reports an error
+	if _, address, _ := p.source(ctx); address != "" { // if source fails, so does offer
 		offer = func() (workspace.Offer, error) { return p.list(ctx, true) }
 	}
 	offered, err := offer()

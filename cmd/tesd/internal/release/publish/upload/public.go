@@ -6,12 +6,12 @@ package upload
 // Another index may accept the artifact, so only an upload to the public one is refused. A dry run warns whichever the index,
 // because the job that releases often has other settings than the one that rehearses. If the versions are spent, the
 // rules only warn, because the artifact may be one that is already uploaded.
-func (b *Batch) applyPublicRules(i *inspection, isDryRun bool) {
+func (b *Batch) applyPublicRules(i *inspection) {
 	refuses := i.artifact.destination.leadsToPublic() && !b.isSpent()
 	for _, mistake := range i.publicMistakes {
 		finding := "the public index refuses " + mistake
 		switch {
-		case refuses && isDryRun:
+		case refuses && b.IsDryRun:
 			i.Warnings = append(i.Warnings, "a real run would stop here, because "+finding)
 		case refuses:
 			i.Refusals = append(i.Refusals, finding)

@@ -99,9 +99,9 @@ func checkRuns(t *testing.T, root string, environ []string, want, wantDryRun str
 		wantFinding(t, b.log, want)
 	})
 	t.Run("dry run", func(t *testing.T) {
-		b.Phase, b.log = upload.Planned, ""
+		b.State, b.log = upload.State{IsDryRun: true}, ""
 		run := func(ctx context.Context, _ *upload.Package, cmd *exec.Cmd) error { return b.run(ctx, cmd) }
-		if _, err := b.Pack(t.Context(), upload.PackOptions{Dir: t.TempDir(), DryRun: true, Run: run}); err != nil {
+		if _, err := b.Pack(t.Context(), upload.PackOptions{Dir: t.TempDir(), Run: run}); err != nil {
 			t.Fatalf("got %v, want no error", err)
 		}
 		wantFinding(t, b.log, wantDryRun)

@@ -19,6 +19,7 @@ const (
 type State struct {
 	Phase     Phase
 	IsMerge   bool // its files are those of a merged pull request, which no commit can change
+	IsDryRun  bool // nothing will be uploaded, so the run goes on without a login, and some rules only warn
 	IsRunning bool // another run may be uploading, and may yet record what looks doubtful now
 }
 
