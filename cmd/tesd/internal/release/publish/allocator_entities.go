@@ -102,12 +102,27 @@ func (reg *registry) record(ctx context.Context, versions []client.RecordedVersi
 // register prepares the cluster for a new reservation. It registers all packages of the project. If the token is
 // limited to some packages, the cluster refuses that, and it registers only those of the release.
 func (alloc *clusterAllocator) register(ctx context.Context, d *decision) error {
+	if err := alloc.checkNotFrozen(ctx, d); err != nil {
+		return err
+	}
 	err := alloc.registerPackages(ctx, d, d.project.Packages)
 	if !errors.Is(err, client.ErrNotAllowed) {
 		return err
 	}
 	released := mapSlice(d.Releases, func(r *plan.Release) *plan.Package { return r.Base.Package })
 	return alloc.registerPackages(ctx, d, released)
+}
+
+// checkNotFrozen keeps a run that is going to be refused from writing anything. After a rollback,
+// such a write would start a second history, between which a restore cannot choose.
+func (alloc *clusterAllocator) checkNotFrozen(ctx context.Context, d *decision) error {
+	rehearsal := d.bump()
+	rehearsal.DryRun = true
+	_, err := alloc.client.Reserve(ctx, rehearsal)
+	if refused, ok := errors.AsType[*client.Error](err); ok && refused.Code == client.CodeRegistryFrozen {
+		return err
+	}
+	return nil // the packages may not be registered yet, and the real request reports anything else
 }
 
 // registerPackages creates the entities of some packages, and records the tags that the plan is based on, so that the
