@@ -29,7 +29,7 @@ func TestAreasOfAChange(t *testing.T) {
 	const plan, all = "cmd/tesd/internal/release/plan", "matrices other-systems release-tool service"
 	for _, c := range []struct{ name, change, want string }{
 		{name: "the service", change: "add cluster/a.go; add CHANGELOG.md; commit", want: "service"},
-		{name: "planning, not yet committed", change: "add " + plan + "/a.go; add docs/reference/a.md", want: "release-tool"},
+		{name: "planning, not yet committed", change: "add " + plan + "/a.go; add docs/reference/limits.md", want: "release-tool"},
 		{name: "uploads", change: "add cmd/tesd/internal/release/publish/upload/a.go", want: "matrices release-tool"},
 		{name: "a move from one area to another", change: "mkdir -p " + plan + "; git mv fsm/old.go " + plan, want: "release-tool service"},
 		{name: "a file for one system", change: "add cluster/a_windows.go", want: "other-systems service"},
