@@ -26,10 +26,11 @@ func TestAreasOfAChange(t *testing.T) {
 		add client/today.go; commit
 		git clone -q . ../clone; cd ../clone
 	`
-	const plan, all = "cmd/tesd/internal/release/plan", "matrices other-systems release-tool service"
+	const plan, all = "cmd/tesd/internal/release/plan", "matrices other-systems page release-tool service"
 	for _, c := range []struct{ name, change, want string }{
 		{name: "the service", change: "add cluster/a.go; add CHANGELOG.md; commit", want: "service"},
 		{name: "planning, not yet committed", change: "add " + plan + "/a.go; add docs/reference/limits.md", want: "release-tool"},
+		{name: "the web page", change: "add httpapi/web/a.js", want: "page"},
 		{name: "uploads", change: "add cmd/tesd/internal/release/publish/upload/a.go", want: "matrices release-tool"},
 		{name: "a move from one area to another", change: "mkdir -p " + plan + "; git mv fsm/old.go " + plan, want: "release-tool service"},
 		{name: "a file for one system", change: "add cluster/a_windows.go", want: "other-systems service"},

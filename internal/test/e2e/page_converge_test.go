@@ -30,6 +30,7 @@ var (
 //
 // It does not run in parallel, because its many tabs would starve those of other tests.
 func TestPageConverges(t *testing.T) {
+	testenv.SkipUnlessPage(t)
 	browser := newBrowser(t)
 	c := e2e.NewOn(t, make([]*e2e.Host, 1), binary)
 	api, err := client.New([]string{c.Nodes[0].URL}, client.WithRegistry(t.Name()))

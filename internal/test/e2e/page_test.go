@@ -17,6 +17,7 @@ import (
 	"github.com/chromedp/chromedp"
 	"github.com/tesd/tesd/client"
 	"github.com/tesd/tesd/internal/test/e2e"
+	"github.com/tesd/tesd/internal/test/testenv"
 )
 
 // TestPage checks that a bump on one node's page appears on another's, and that the page reports each loss of a node.
@@ -132,6 +133,7 @@ func TestPageKeepsAnEarlyClick(t *testing.T) {
 //
 // Each scenario is a test of its own in a real browser. The comment of its method states what it checks.
 func TestPageViews(t *testing.T) {
+	testenv.SkipUnlessPage(t)
 	t.Parallel()
 	browser := newBrowser(t)
 	c := e2e.NewOn(t, make([]*e2e.Host, 1), binary)

@@ -80,6 +80,12 @@ func SkipUnlessMatrices(t testing.TB) {
 	skipUnlessAffected(t, "matrices")
 }
 
+// SkipUnlessPage is like [SkipUnlessReleaseTool] for a test that goes through all views of the web page.
+func SkipUnlessPage(t testing.TB) {
+	t.Helper()
+	skipUnlessAffected(t, "page")
+}
+
 func skipUnlessAffected(t testing.TB, area string) {
 	t.Helper()
 	SkipUnlessLong(t)
