@@ -24,13 +24,11 @@ type reader struct {
 	planned map[checkout.Section][]changelog.Note // the notes that the plan has for those packages
 	logs    map[page]changelog.Log                // the changelogs of the work tree that have been read
 
-	commit   string // whose manifests were read last
+	commit   string            // whose manifests were read last
+	folder   *os.Root          // has copies of those manifests, which [workspace.LoadDir] needs on disk
+	parsed   *manifest.Dir     // the same folder, with the copies that it has parsed
+	copies   map[string]string // their blob ids, by path
 	declared map[workspace.Name][]workspace.Requirement
-
-	folder *os.Root          // has copies of manifests, which [workspace.LoadDir] needs on disk
-	parsed *manifest.Dir     // the same folder, with the copies that it has parsed
-	copied string            // the commit of the copies
-	copies map[string]string // their blob ids, by path
 }
 
 // A page is one file of a changelog, as the packages with a label see it.
@@ -112,7 +110,6 @@ func (r *reader) requirements(ctx context.Context, v Version) (list []workspace.
 		if r.declared, err = r.readManifests(ctx, v.Commit); err != nil {
 			return nil, fmt.Errorf("reading the manifests of commit %.7s: %w", v.Commit, err)
 		}
-		r.commit = v.Commit
 	}
 	for _, name := range names {
 		list = append(list, r.declared[name]...)
@@ -135,7 +132,7 @@ func (r *reader) readManifests(ctx context.Context, commit string) (map[workspac
 // updateCopies leaves exactly the manifests of a commit in the folder. It touches only the files
 // that differ, because two releases share most of their manifests.
 func (r *reader) updateCopies(ctx context.Context, commit string) error {
-	ids, err := r.Repo.FileIDsAfter(ctx, git.Diff{From: r.copied, To: commit}, r.copies, workspace.DeclaresRequirements)
+	ids, err := r.Repo.FileIDsAfter(ctx, git.Diff{From: r.commit, To: commit}, r.copies, workspace.DeclaresRequirements)
 	if err != nil {
 		return err
 	}
@@ -153,7 +150,8 @@ func (r *reader) updateCopies(ctx context.Context, commit string) error {
 	}
 	changed := maps.Clone(ids)
 	maps.DeleteFunc(changed, func(name, id string) bool { return r.copies[name] == id })
-	r.copied, r.copies = commit, ids
+	r.commit = commit
+	r.copies = ids
 	blobs, err := r.Repo.Blobs(ctx, slices.Collect(maps.Values(changed)))
 	for name, id := range changed {
 		err = cmp.Or(err, r.folder.MkdirAll(path.Dir(name), 0o700), r.folder.WriteFile(name, blobs[id], 0o600))

@@ -113,8 +113,8 @@ func (alloc *clusterAllocator) register(ctx context.Context, d *decision) error 
 	return alloc.registerPackages(ctx, d, released)
 }
 
-// checkNotFrozen keeps a run that is going to be refused from writing anything. After a rollback,
-// such a write would start a second history, between which a restore cannot choose.
+// checkNotFrozen keeps a run that a freeze will refuse from registering its packages. After a
+// rollback, that write would start a second history, and a restore could not choose between the two.
 func (alloc *clusterAllocator) checkNotFrozen(ctx context.Context, d *decision) error {
 	rehearsal := d.bump()
 	rehearsal.DryRun = true
